@@ -12,6 +12,10 @@ import org.raftbroker.proto.PublishRequest;
 final class OwnKeys {
   private static final SecureRandom RANDOM = new SecureRandom();
 
+  // Keys share a row if only their last character differs, so that one has all visible values.
+  private static final char FIRST_END = '!';
+  private static final int ENDS = '~' - FIRST_END + 1;
+
   private final String origin;
   private final AtomicLong count = new AtomicLong();
 
@@ -29,6 +33,7 @@ final class OwnKeys {
   }
 
   String next() {
-    return origin + Long.toString(count.incrementAndGet(), Character.MAX_RADIX);
+    long number = count.incrementAndGet();
+    return origin + number / ENDS + (char) (FIRST_END + number % ENDS);
   }
 }

@@ -2,24 +2,43 @@ package org.raftbroker.storage.rocksdb;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.KeyState;
 
 /**
  * Idempotency keys that differ only in their last character, if that is an ASCII one: a row has at
  * most {@value #ALONE} of them. Any other key has a row of its own.
+ *
+ * <p>A row stays encoded in memory. Nearly every key is new, so it is only appended; objects for
+ * each key would keep the garbage collector busy.
  */
 final class KeyRow {
   private static final int ALONE = 128;
-  private static final int BYTES_OF_ONE = 20;
 
-  private final TreeMap<Integer, Known> knownByEnd = new TreeMap<>();
+  /** An end, three numbers of up to ten bytes, and a hash. */
+  private static final int MAX_BYTES_OF_ONE = 40;
 
-  private record Known(long subjectNumber, KeyState state) {}
+  private final BitSet ends = new BitSet(ALONE + 1);
+  private byte[] encoded = {};
+  private int length;
+  private Known last = Known.NONE;
+  private long lastForgottenAtMillis;
+
+  private record Known(int end, long subjectNumber, KeyState state) {
+    static final Known NONE = new Known(0, 0, new KeyState(0, 0, 0));
+  }
+
+  static KeyRow of(byte[] value) {
+    KeyRow row = new KeyRow();
+    decode(value).forEach(row::append);
+    return row;
+  }
 
   /** Returns a key without its end. */
   static String beginning(String key) {
@@ -31,77 +50,93 @@ final class KeyRow {
   }
 
   @Nullable KeyState get(long subjectNumber, String key) {
-    Known known = knownByEnd.get(end(key));
-    return known == null || known.subjectNumber != subjectNumber ? null : known.state;
+    int end = end(key);
+    if (ends.get(end)) {
+      for (Known known : decode(value())) {
+        if (known.end == end && known.subjectNumber == subjectNumber) {
+          return known.state;
+        }
+      }
+    }
+    return null;
   }
 
   void put(long subjectNumber, String key, KeyState state) {
-    knownByEnd.put(end(key), new Known(subjectNumber, state));
+    int end = end(key);
+    if (ends.get(end)) {
+      retain(known -> known.end != end);
+    }
+    append(new Known(end, subjectNumber, state));
   }
 
   void forget(long nowMillis) {
-    knownByEnd.values().removeIf(known -> known.state.forgottenAtMillis() <= nowMillis);
+    retain(known -> known.state.forgottenAtMillis() > nowMillis);
   }
 
   int size() {
-    return knownByEnd.size();
+    return ends.cardinality();
   }
 
   boolean isEmpty() {
-    return knownByEnd.isEmpty();
+    return length == 0;
   }
 
   /** Returns when the last of the keys must be forgotten. */
   long lastForgottenAtMillis() {
-    return knownByEnd.values().stream()
-        .mapToLong(known -> known.state.forgottenAtMillis())
-        .max()
-        .orElseThrow();
+    return lastForgottenAtMillis;
   }
 
   byte[] value() {
-    int size = BYTES_OF_ONE * knownByEnd.size();
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream(size);
-    CodedOutputStream out = CodedOutputStream.newInstance(bytes, size);
-    try {
-      // Stored as differences, because the values of neighbours are close.
-      Known previous = new Known(0, new KeyState(0, 0, 0));
-      for (Map.Entry<Integer, Known> entry : knownByEnd.entrySet()) {
-        Known known = entry.getValue();
-        KeyState state = known.state;
-        out.writeInt32NoTag(entry.getKey());
-        out.writeSInt64NoTag(known.subjectNumber - previous.subjectNumber);
-        out.writeSInt64NoTag(state.id() - previous.state.id());
-        out.writeFixed64NoTag(state.contentHash());
-        out.writeSInt64NoTag(state.forgottenAtMillis() - previous.state.forgottenAtMillis());
-        previous = known;
-      }
-      out.flush();
-    } catch (IOException e) {
-      throw new IllegalStateException("an array stream does not fail", e);
-    }
-    return bytes.toByteArray();
+    return Arrays.copyOf(encoded, length);
   }
 
-  static KeyRow of(byte[] value) {
-    KeyRow row = new KeyRow();
+  private void retain(Predicate<Known> stays) {
+    List<Known> all = decode(value());
+    ends.clear();
+    length = 0;
+    last = Known.NONE;
+    lastForgottenAtMillis = 0;
+    all.stream().filter(stays).forEach(this::append);
+  }
+
+  /** Writes the differences from the last key, because the values of neighbours are close. */
+  private void append(Known known) {
+    if (length + MAX_BYTES_OF_ONE > encoded.length) {
+      encoded = Arrays.copyOf(encoded, 2 * length + MAX_BYTES_OF_ONE);
+    }
+    CodedOutputStream out = CodedOutputStream.newInstance(encoded, length, MAX_BYTES_OF_ONE);
+    try {
+      out.writeInt32NoTag(known.end);
+      out.writeSInt64NoTag(known.subjectNumber - last.subjectNumber);
+      out.writeSInt64NoTag(known.state.id() - last.state.id());
+      out.writeFixed64NoTag(known.state.contentHash());
+      out.writeSInt64NoTag(known.state.forgottenAtMillis() - last.state.forgottenAtMillis());
+    } catch (IOException e) {
+      throw new IllegalStateException("the size of a key was computed wrongly", e);
+    }
+    ends.set(known.end);
+    length += out.getTotalBytesWritten();
+    last = known;
+    lastForgottenAtMillis = Math.max(lastForgottenAtMillis, known.state.forgottenAtMillis());
+  }
+
+  private static List<Known> decode(byte[] value) {
+    List<Known> all = new ArrayList<>();
     CodedInputStream in = CodedInputStream.newInstance(value);
     try {
-      long subjectNumber = 0;
-      long id = 0;
-      long forgottenAtMillis = 0;
+      Known known = Known.NONE;
       while (!in.isAtEnd()) {
         int end = in.readInt32();
-        subjectNumber += in.readSInt64();
-        id += in.readSInt64();
+        long subjectNumber = known.subjectNumber + in.readSInt64();
+        long id = known.state.id() + in.readSInt64();
         long contentHash = in.readFixed64();
-        forgottenAtMillis += in.readSInt64();
-        KeyState state = new KeyState(id, contentHash, forgottenAtMillis);
-        row.knownByEnd.put(end, new Known(subjectNumber, state));
+        long forgottenAtMillis = known.state.forgottenAtMillis() + in.readSInt64();
+        known = new Known(end, subjectNumber, new KeyState(id, contentHash, forgottenAtMillis));
+        all.add(known);
       }
     } catch (IOException e) {
       throw new IllegalStateException("a row of idempotency keys cannot be decoded", e);
     }
-    return row;
+    return all;
   }
 }

@@ -26,9 +26,9 @@ final class KeyRows {
   private static final char OF_ALL_SUBJECTS = '#';
 
   /** Heap bytes of a row without keys, and of its place in the map. */
-  private static final int ROW_BYTES = 250;
+  private static final int ROW_BYTES = 400;
 
-  private static final int KEY_BYTES = 100;
+  private static final int KEY_BYTES = 25;
 
   private final RocksShardStore store;
   private final long maxBytes;

@@ -65,11 +65,11 @@ public final class RocksShardStore implements AutoCloseable {
   private boolean failed;
 
   /**
-   * @param subjectBytes heap for the states of subjects; idempotency keys get half as much more
+   * @param subjectBytes heap for the states of subjects; idempotency keys get a sixteenth more
    */
   RocksShardStore(Database db, long subjectBytes) {
     this.subjects = new RecentSubjects(subjectBytes);
-    this.keys = new KeyRows(this, subjectBytes / 2);
+    this.keys = new KeyRows(this, subjectBytes / 16);
     this.db = db;
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
     this.position = value == null ? Position.START : Position.of(value);
