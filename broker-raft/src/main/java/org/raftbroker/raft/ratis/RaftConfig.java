@@ -14,10 +14,10 @@ import org.raftbroker.config.ConfigSection;
  * @param electionTimeout a follower that hears nothing from the leader for at least this long
  *     starts an election; 200 ms to 1 m, default 700 ms. Must be longer than pauses of the JVM or
  *     of the machine. {@link RaftSettings} explains how long an election takes to begin
- * @param segmentBytes largest size of one file of the log; always 8 MiB. The newest two of each log
- *     are in memory
+ * @param segmentBytes largest size of one file of the log; always 2 MiB. The newest two of each log
+ *     are in memory; entries of larger files would live long enough to need full collections
  * @param logMemoryBytes heap for the newest files of the logs of all shards together; 16 MiB to 64
- *     GiB, default 96 MiB. With more than two shards, this makes files smaller than {@code
+ *     GiB, default 96 MiB. With more than eight shards, this makes files smaller than {@code
  *     segmentBytes}
  * @param snapshotEveryBytes after this many bytes of log, the store is made durable as a snapshot,
  *     and the log before it is dropped; 1 MiB to 64 GiB, default 256 MiB. A restart replays at most
@@ -43,7 +43,7 @@ public record RaftConfig(
     long catchUpBytesPerSecond) {
   public static final RaftConfig DEFAULT =
       new RaftConfig(
-          Duration.ofMillis(700), 8 * MIB, 96L * MIB, 256L * MIB, 200_000, 2_000, 64L * MIB);
+          Duration.ofMillis(700), 2 * MIB, 96L * MIB, 256L * MIB, 200_000, 2_000, 64L * MIB);
 
   private static final int LOG_BYTES_PER_KEPT_ENTRY = 128 * KIB;
 

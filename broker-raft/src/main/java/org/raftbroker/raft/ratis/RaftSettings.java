@@ -67,7 +67,7 @@ final class RaftSettings {
     Log.setCorruptionPolicy(properties, Log.CorruptionPolicy.EXCEPTION);
     int segmentBytes = segmentBytes(config, shards);
     Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segmentBytes));
-    Log.setPreallocatedSize(properties, SizeInBytes.valueOf(Math.min(segmentBytes, 4 << 20)));
+    Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segmentBytes));
     // Followers are sent entries from this cache; older entries are read from the file.
     Log.setSegmentCacheNumMax(properties, CLOSED_SEGMENTS_IN_MEMORY);
     Log.setSegmentCacheSizeMax(

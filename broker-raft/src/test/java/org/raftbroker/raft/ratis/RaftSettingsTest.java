@@ -52,7 +52,7 @@ class RaftSettingsTest {
 
   @Test
   void logsOfManyShardsHaveSmallerFilesAndNoMoreMemory() {
-    assertThat(segmentBytes(3)).isBetween(5 << 20, 6 << 20);
+    assertThat(segmentBytes(16)).isEqualTo(1 << 20);
     assertThat(segmentBytes(64)).isEqualTo(256 << 10);
     // Each shard has an open and a closed file in memory, and small entries take three times their
     // size.
