@@ -46,11 +46,12 @@ final class EntryQueue {
       return CompletableFuture.failedFuture(
           new IllegalStateException("shard " + shard + " is not led by this node"));
     }
-    Waiting added = new Waiting(submission, new CompletableFuture<>());
+    Waiting added =
+        new Waiting(submission, submission.command().weight(), new CompletableFuture<>());
     List<Proposed> proposed;
     synchronized (this) {
       waiting.add(added);
-      waitingBytes += submission.command().weight();
+      waitingBytes += added.bytes;
       proposed = proposeWhatMayGo();
     }
     proposed.forEach(this::follow);
@@ -96,12 +97,11 @@ final class EntryQueue {
     List<Waiting> entry = new ArrayList<>();
     long bytes = 0;
     for (Waiting next = waiting.peek(); next != null; next = waiting.peek()) {
-      int weight = next.submission.command().weight();
-      if (!entry.isEmpty() && bytes + weight > maxEntryBytes) {
+      if (!entry.isEmpty() && bytes + next.bytes > maxEntryBytes) {
         break;
       }
       entry.add(waiting.remove());
-      bytes += weight;
+      bytes += next.bytes;
     }
     waitingBytes -= bytes;
     return entry;
@@ -128,16 +128,20 @@ final class EntryQueue {
   }
 
   private void observe(Proposed done) {
-    int bytes = done.entry.stream().mapToInt(one -> one.submission.command().weight()).sum();
+    int bytes = done.entry.stream().mapToInt(Waiting::bytes).sum();
     long nanos = System.nanoTime() - done.startNanos;
     shared.observer().onCommitted(shard, messages(done.entry), bytes, nanos);
   }
 
   private static int messages(Collection<Waiting> submissions) {
-    return submissions.stream().mapToInt(one -> one.submission.command().messageCount()).sum();
+    int messages = 0;
+    for (Waiting one : submissions) {
+      messages += one.submission.command().messageCount();
+    }
+    return messages;
   }
 
-  private record Waiting(Submission submission, CompletableFuture<Outcome> outcome) {}
+  private record Waiting(Submission submission, int bytes, CompletableFuture<Outcome> outcome) {}
 
   private record Proposed(
       List<Waiting> entry, long startNanos, CompletableFuture<List<Outcome>> outcomes) {}

@@ -51,6 +51,7 @@ final class GroupCommit {
   private final Deque<Request> queue = new ArrayDeque<>();
   private final Deque<Flight> flights = new ArrayDeque<>();
   private final Linger linger;
+  private int queuedMessages;
   private long queuedBytes;
   private long pendingBytes;
   private long origin = newOrigin();
@@ -98,7 +99,12 @@ final class GroupCommit {
   }
 
   private CompletableFuture<Outcome> add(List<Request> parts) {
-    long bytes = parts.stream().mapToLong(Request::bytes).sum();
+    int messages = 0;
+    long bytes = 0;
+    for (Request part : parts) {
+      messages += part.messages.size();
+      bytes += part.bytes;
+    }
     List<Attempt> attempts;
     synchronized (this) {
       BrokerException refusal = refusal(bytes);
@@ -106,6 +112,7 @@ final class GroupCommit {
         return CompletableFuture.failedFuture(refusal);
       }
       queue.addAll(parts);
+      queuedMessages += messages;
       queuedBytes += bytes;
       pendingBytes += bytes;
       attempts = sendWhatMayGo();
@@ -157,7 +164,7 @@ final class GroupCommit {
   // -- sending: under the lock, so that submissions leave in the order of their sequences
 
   private List<Attempt> sendWhatMayGo() {
-    if (queue.isEmpty() || (flights.isEmpty() && linger.goesOn(queuedMessages(), queuedBytes))) {
+    if (queue.isEmpty() || (flights.isEmpty() && linger.goesOn(queuedMessages, queuedBytes))) {
       return List.of();
     }
     long now = System.nanoTime();
@@ -196,10 +203,6 @@ final class GroupCommit {
     attempts.forEach(this::follow);
   }
 
-  private int queuedMessages() {
-    return queue.stream().mapToInt(request -> request.messages.size()).sum();
-  }
-
   private Batch takeBatch() {
     List<Request> requests = new ArrayList<>();
     List<NewMessage> messages = new ArrayList<>();
@@ -218,6 +221,7 @@ final class GroupCommit {
         break;
       }
     }
+    queuedMessages -= messages.size();
     queuedBytes -= bytes;
     SingleCommand single = requests.get(0).command;
     Command command = single == null ? new AppendBatch(messages) : single;
@@ -269,7 +273,7 @@ final class GroupCommit {
       if (outcome != null && outcome.isApplied()) {
         flights.remove(flight);
         linger.answered(
-            flight.batch.submission.command().messageCount(), queuedMessages(), flight.startNanos);
+            flight.batch.submission.command().messageCount(), queuedMessages, flight.startNanos);
         pendingBytes -= flight.batch.bytes;
         flight.outcome = outcome;
         done = List.of(flight);
@@ -364,6 +368,7 @@ final class GroupCommit {
           next != null && (leaderless || next.deadlineNanos - now <= 0);
           next = queue.peek()) {
         refused.add(queue.remove());
+        queuedMessages -= next.messages.size();
         queuedBytes -= next.bytes;
         pendingBytes -= next.bytes;
       }

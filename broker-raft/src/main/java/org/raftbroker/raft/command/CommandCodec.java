@@ -2,6 +2,7 @@ package org.raftbroker.raft.command;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Message;
+import com.google.protobuf.UnsafeByteOperations;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -68,7 +69,8 @@ public final class CommandCodec {
    */
   public static Entry decodeEntry(long term, long logIndex, ByteBuffer bytes) {
     try {
-      CodedInputStream in = CodedInputStream.newInstance(bytes);
+      // Only the input of an immutable ByteString avoids copies.
+      CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
       in.enableAliasing(true);
       LogEntry entry = known(LogEntry.parseFrom(in));
       return new Entry(

@@ -60,8 +60,8 @@ final class LogSender extends LogAppenderBase {
 
   // Only the sender's own thread writes the following fields; others may read them a little late.
   private volatile long toldIndex;
-  private long lastEntryNanos = System.nanoTime();
-  private long patienceNanos = MIN_PATIENCE_NANOS;
+  private volatile long patientUntilNanos = System.nanoTime();
+  private long lastWrittenNanos = System.nanoTime();
   private String lastDefect = "";
 
   LogSender(
@@ -78,7 +78,7 @@ final class LogSender extends LogAppenderBase {
         try {
           if (shouldSendAppendEntries()) {
             sendNext(false);
-          } else if (isUntold()) {
+          } else if (isReportDue()) {
             sendNext(true);
           }
         } catch (IOException | RuntimeException e) {
@@ -105,12 +105,13 @@ final class LogSender extends LogAppenderBase {
       return;
     }
     int entries = request.getEntriesCount();
+    long pauseNanos = System.nanoTime() - lastWrittenNanos;
     getFollower().updateLastRpcSendTime(entries == 0);
     AppendEntriesReplyProto reply =
         AppendEntriesReplyProto.parseFrom(call(RaftMethod.APPEND, request));
     toldIndex = Math.max(toldIndex, request.getLeaderCommit());
     if (entries > 0) {
-      expectNextEntry();
+      expectNextEntry(pauseNanos);
     }
     handle(reply, entries == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex());
   }
@@ -261,42 +262,39 @@ final class LogSender extends LogAppenderBase {
   }
 
   /**
-   * Sets how long to wait for the next entry to report the commit index: twice the time between the
-   * last two. Under load, the next entry comes soon.
+   * Sets how long to wait for the next entry to report the commit index: twice the pause before the
+   * last one. Under load, the next entry comes soon.
    */
-  private void expectNextEntry() {
-    long now = System.nanoTime();
-    long twice = 2 * (now - lastEntryNanos);
-    lastEntryNanos = now;
-    patienceNanos =
-        twice > MAX_PATIENCE_NANOS ? MIN_PATIENCE_NANOS : Math.max(twice, MIN_PATIENCE_NANOS);
+  private void expectNextEntry(long pauseNanos) {
+    long wanted = pauseNanos > MAX_PATIENCE_NANOS ? 0 : 2 * pauseNanos;
+    lastWrittenNanos = System.nanoTime();
+    patientUntilNanos =
+        lastWrittenNanos + Math.min(Math.max(wanted, MIN_PATIENCE_NANOS), MAX_PATIENCE_NANOS);
   }
 
-  private boolean isUntold() {
-    return getRaftLog().getLastCommittedIndex() > toldIndex;
+  /** Returns whether the commit index should be reported without an entry. */
+  private boolean isReportDue() {
+    return getRaftLog().getLastCommittedIndex() > toldIndex
+        && System.nanoTime() - patientUntilNanos >= 0;
   }
 
   /** Waits until there is something to send. A wake-up before the wait begins counts as well. */
   private void rest() {
-    long untoldSince = 0;
     while (isRunning() && !shouldSendAppendEntries()) {
-      long nanos = TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs());
-      if (isUntold()) {
-        long now = System.nanoTime();
-        untoldSince = untoldSince == 0 ? now : untoldSince;
-        nanos = patienceNanos - (now - untoldSince);
-      }
-      if (nanos <= 0) {
+      // Read first: a commit wakes the sender only after its patience has ended.
+      long patience = patientUntilNanos - System.nanoTime();
+      if (isReportDue()) {
         return;
       }
-      LockSupport.parkNanos(this, nanos);
+      LockSupport.parkNanos(
+          this, patience > 0 ? patience : TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs()));
     }
   }
 
   /** Wakes the sender if there is something to send; Ratis mostly calls this without need. */
   @Override
   public void notifyLogAppender() {
-    if (shouldSendAppendEntries() || isUntold()) {
+    if (shouldSendAppendEntries() || isReportDue()) {
       LockSupport.unpark(thread);
     }
   }

@@ -234,8 +234,9 @@ final class Rows {
 
   record OriginRow(long sequence, long timeMillis, Outcome outcome) {
     byte[] value() {
-      ByteArrayOutputStream bytes = new ByteArrayOutputStream(32 + 2 * outcome.size());
-      CodedOutputStream out = CodedOutputStream.newInstance(bytes);
+      int usualSize = 32 + 2 * outcome.size();
+      ByteArrayOutputStream bytes = new ByteArrayOutputStream(usualSize);
+      CodedOutputStream out = CodedOutputStream.newInstance(bytes, usualSize);
       try {
         out.writeInt64NoTag(sequence);
         out.writeInt64NoTag(timeMillis);
