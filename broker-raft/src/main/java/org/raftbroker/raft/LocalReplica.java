@@ -40,6 +40,7 @@ final class LocalReplica implements ShardQueries {
         new ReadIndex(shared.selfId(), log, member -> shared.peers().replica(member, number));
     this.barriers =
         new ReadBarriers(
+            shared.timer(),
             () ->
                 index
                     .find()
@@ -66,12 +67,15 @@ final class LocalReplica implements ShardQueries {
     try {
       inMemory = reader.messageInMemory(subject, id);
       if (inMemory == null) { // so the subject's head is in memory, too
-        requirePublished(subject, id, reader.head(subject));
+        long head = reader.head(subject);
+        if (id > head) {
+          return notPublished(subject, id, head);
+        }
       }
     } catch (StoreException e) {
       return CompletableFuture.failedFuture(stopped(e));
-    } catch (BrokerException notPublished) {
-      return CompletableFuture.failedFuture(notPublished);
+    } catch (BrokerException refusal) {
+      return CompletableFuture.failedFuture(refusal);
     }
     return inMemory == null || inMemory.equals(ShardReader.NOT_IN_MEMORY)
         ? fromDisk(() -> findOnDisk(subject, id))
@@ -86,7 +90,9 @@ final class LocalReplica implements ShardQueries {
     if (message != null) {
       return CompletableFuture.completedFuture(message);
     }
-    requirePublished(subject, id, head);
+    if (id > head) {
+      return notPublished(subject, id, head);
+    }
     long firstId = reader.firstId(subject);
     if (id < firstId) {
       throw new BrokerException(
@@ -101,12 +107,12 @@ final class LocalReplica implements ShardQueries {
     throw whyNot(subject, id);
   }
 
-  private static void requirePublished(Subject subject, long id, long head) {
-    if (id > head) {
-      throw new BrokerException(
-          Reason.ID_NOT_PUBLISHED,
-          which(subject, id) + " is not published; the highest id so far is " + head);
-    }
+  /** Fails without throwing: this is the usual answer to a program that polls. */
+  private static CompletableFuture<StoredMessage> notPublished(
+      Subject subject, long id, long head) {
+    String why = which(subject, id) + " is not published; the highest id so far is " + head;
+    return CompletableFuture.failedFuture(
+        new BrokerException(Reason.ID_NOT_PUBLISHED, why).wrapped());
   }
 
   private static String which(Subject subject, long id) {

@@ -1,60 +1,65 @@
 package org.raftbroker.raft;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Shares read barriers among callers: those that arrive while a barrier is in progress wait
- * together for the next one, which begins after all of them arrived. Any thread.
+ * together for the next one, which begins after all of them arrived. It {@linkplain Linger lingers}
+ * for callers that were just answered, because those that poll ask again at once. Any thread.
  */
 final class ReadBarriers {
   private final Supplier<CompletableFuture<Void>> barrier;
 
   // Guarded by "this".
+  private final Linger linger;
   private boolean underWay;
-  private @Nullable CompletableFuture<Void> next;
+  private CompletableFuture<Void> next = new CompletableFuture<>();
+  private int waiting;
 
-  ReadBarriers(Supplier<CompletableFuture<Void>> barrier) {
+  ReadBarriers(ScheduledExecutorService timer, Supplier<CompletableFuture<Void>> barrier) {
     this.barrier = barrier;
+    this.linger = new Linger(System::nanoTime, timer, this::beginIfDue);
   }
 
   CompletableFuture<Void> await() {
     CompletableFuture<Void> mine;
     synchronized (this) {
-      if (underWay) {
-        if (next == null) {
-          next = new CompletableFuture<>();
-        }
-        return next;
-      }
-      underWay = true;
-      mine = new CompletableFuture<>();
+      waiting++;
+      mine = next;
     }
-    run(mine);
+    beginIfDue();
     return mine;
   }
 
-  private void run(CompletableFuture<Void> callers) {
-    var unused =
-        barrier
-            .get()
-            .whenComplete(
-                (done, failure) -> {
-                  CompletableFuture<Void> waiting;
-                  synchronized (this) {
-                    waiting = next;
-                    next = null;
-                    underWay = waiting != null;
-                  }
-                  if (waiting != null) {
-                    run(waiting);
-                  }
-                  if (failure == null) {
-                    callers.complete(null);
-                  } else {
-                    callers.completeExceptionally(failure);
-                  }
-                });
+  private void beginIfDue() {
+    Round round;
+    synchronized (this) {
+      if (underWay || waiting == 0 || linger.goesOn(waiting, 0)) {
+        return;
+      }
+      round = new Round(next, waiting, System.nanoTime());
+      underWay = true;
+      next = new CompletableFuture<>();
+      waiting = 0;
+    }
+    var unused = barrier.get().whenComplete((done, failure) -> finish(round, failure));
   }
+
+  private void finish(Round round, @Nullable Throwable failure) {
+    synchronized (this) {
+      underWay = false;
+      linger.answered(round.callers, waiting, round.startNanos);
+    }
+    if (failure == null) {
+      round.passed.complete(null);
+    } else {
+      round.passed.completeExceptionally(failure);
+    }
+    beginIfDue();
+  }
+
+  private record Round(CompletableFuture<Void> passed, int callers, long startNanos) {}
 }

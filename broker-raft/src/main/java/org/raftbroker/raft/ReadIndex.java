@@ -96,7 +96,7 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
 
     private synchronized void answered(String member, @Nullable Standing standing) {
       with(member, standing);
-      if (--open == 0) {
+      if (--open == 0 && !index.isDone()) {
         index.completeExceptionally(
             new IllegalStateException("no majority confirms the leader of term " + leader.term()));
       }

@@ -2,44 +2,65 @@ package org.raftbroker.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.ArrayList;
-import java.util.List;
+import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
+@Timeout(60)
 final class ReadBarriersTest {
-  private final List<CompletableFuture<Void>> begun = new ArrayList<>();
+  private static final Duration BOUND = Duration.ofSeconds(30);
+
+  private final BlockingQueue<CompletableFuture<Void>> begun = new LinkedBlockingQueue<>();
+
+  @AutoClose("shutdownNow")
+  private final ScheduledExecutorService timer = new ScheduledThreadPoolExecutor(1);
+
+  private final ReadBarriers barriers = new ReadBarriers(timer, this::begin);
 
   @Test
-  void thoseWhoComeMeanwhileShareTheNextOne() {
-    ReadBarriers barriers = new ReadBarriers(this::begin);
-
+  void thoseWhoComeMeanwhileShareTheNextOne() throws InterruptedException {
     CompletableFuture<Void> first = barriers.await();
     CompletableFuture<Void> second = barriers.await();
     CompletableFuture<Void> third = barriers.await();
 
     assertThat(begun).hasSize(1);
-    begun.get(0).complete(null);
+    begun.take().complete(null);
     assertThat(first).isCompleted();
-    assertThat(begun).hasSize(2);
     assertThat(second).isNotDone();
-    begun.get(1).complete(null);
-    assertThat(second).isCompleted();
-    assertThat(third).isCompleted();
+    begun.take().complete(null);
+    assertThat(second).succeedsWithin(BOUND);
+    assertThat(third).succeedsWithin(BOUND);
   }
 
   @Test
-  void oneThatFailsDoesNotHoldUpTheNext() {
-    ReadBarriers barriers = new ReadBarriers(this::begin);
+  void aCallerThatAsksAgainAtOnceSharesTheNextOne() throws InterruptedException {
+    CompletableFuture<Void> again = barriers.await().thenCompose(passed -> barriers.await());
+    CompletableFuture<Void> other = barriers.await();
+
+    begun.take().complete(null);
+    begun.take().complete(null);
+
+    assertThat(again).isCompleted();
+    assertThat(other).isCompleted();
+  }
+
+  @Test
+  void oneThatFailsDoesNotHoldUpTheNext() throws InterruptedException {
     CompletableFuture<Void> first = barriers.await();
     CompletableFuture<Void> second = barriers.await();
 
-    begun.get(0).completeExceptionally(new IllegalStateException("no majority"));
+    begun.take().completeExceptionally(new IllegalStateException("no majority"));
 
     assertThat(first).isCompletedExceptionally();
     assertThat(second).isNotDone();
-    begun.get(1).complete(null);
-    assertThat(second).isCompleted();
+    begun.take().complete(null);
+    assertThat(second).succeedsWithin(BOUND);
   }
 
   private CompletableFuture<Void> begin() {

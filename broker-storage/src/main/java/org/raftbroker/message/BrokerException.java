@@ -35,11 +35,32 @@ public final class BrokerException extends RuntimeException {
     return cause instanceof BrokerException refusal ? refusal.reason : null;
   }
 
+  /**
+   * Returns this refusal as futures pass it on. They would wrap it themselves, but with a stack
+   * trace, which costs more than the rest of a call.
+   */
+  public CompletionException wrapped() {
+    return new Wrapped(this);
+  }
+
   public Reason reason() {
     return reason;
   }
 
   public Map<String, String> metadata() {
     return metadata;
+  }
+
+  private static final class Wrapped extends CompletionException {
+    private static final long serialVersionUID = 1L;
+
+    Wrapped(BrokerException refusal) {
+      super(refusal.getMessage(), refusal);
+    }
+
+    @Override
+    public synchronized Throwable fillInStackTrace() {
+      return this;
+    }
   }
 }
