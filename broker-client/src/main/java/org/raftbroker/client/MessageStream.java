@@ -7,45 +7,50 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
 /**
- * One Subscribe call at one node, read by one thread; a {@link Subscription} uses one after the
- * other. It requests more frames from the transport only when frames are taken, so a slow reader
- * slows the node down instead of filling memory.
+ * One SubscribeBatches call at one node, read by one thread; a {@link Subscription} uses one after
+ * the other. It requests more frames from the transport only when frames are taken, so a slow
+ * reader slows the node down instead of filling memory.
  */
 public final class MessageStream implements AutoCloseable {
-  private static final int WINDOW_FRAMES = 512;
+  /** A frame has up to 64 KiB, or one larger message. */
+  private static final int WINDOW_FRAMES = 16;
 
   /** Frames are requested in groups: each request costs a task on the transport's thread. */
-  private static final int REFILL_FRAMES = 128;
+  private static final int REFILL_FRAMES = 4;
 
-  private final ClientCall<SubscribeRequest, MessageResponse> call;
+  private final ClientCall<SubscribeRequest, MessageBatch> call;
   // Bounded by the requested frames: at most WINDOW_FRAMES, InPlace and End.
   private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
+  private Iterator<MessageResponse> batch = Collections.emptyIterator();
   private int takenSinceRefill;
 
   private sealed interface Event {}
 
   private record InPlace() implements Event {}
 
-  private record Frame(MessageResponse message) implements Event {}
+  private record Frame(MessageBatch batch) implements Event {}
 
   private record End(Status status, Metadata trailers) implements Event {}
 
-  private MessageStream(ClientCall<SubscribeRequest, MessageResponse> call) {
+  private MessageStream(ClientCall<SubscribeRequest, MessageBatch> call) {
     this.call = call;
   }
 
   /** Starts the call. {@link #awaitInPlace} reports whether the node accepts it. */
   public static MessageStream open(Channel channel, SubscribeRequest request) {
-    ClientCall<SubscribeRequest, MessageResponse> call =
-        channel.newCall(BrokerGrpc.getSubscribeMethod(), CallOptions.DEFAULT);
+    ClientCall<SubscribeRequest, MessageBatch> call =
+        channel.newCall(BrokerGrpc.getSubscribeBatchesMethod(), CallOptions.DEFAULT);
     MessageStream stream = new MessageStream(call);
     call.start(stream.new Listener(), new Metadata());
     call.request(WINDOW_FRAMES);
@@ -71,20 +76,27 @@ public final class MessageStream implements AutoCloseable {
 
   /** Returns whether {@link #take} would return without waiting. */
   public boolean ready() {
-    return !events.isEmpty();
+    return batch.hasNext() || !events.isEmpty();
   }
 
   /**
-   * Waits for the next frame.
+   * Waits for the next message.
    *
    * @throws StatusRuntimeException when the stream has ended; status OK means that the node ended
    *     it
    */
   public MessageResponse take() throws InterruptedException {
+    while (!batch.hasNext()) {
+      batch = takeFrame().getMessagesList().iterator();
+    }
+    return batch.next();
+  }
+
+  private MessageBatch takeFrame() throws InterruptedException {
     Event event = events.take();
     if (event instanceof Frame frame) {
       refill();
-      return frame.message;
+      return frame.batch;
     }
     if (event instanceof End end) {
       throw end.status.asRuntimeException(end.trailers);
@@ -104,14 +116,14 @@ public final class MessageStream implements AutoCloseable {
     }
   }
 
-  private final class Listener extends ClientCall.Listener<MessageResponse> {
+  private final class Listener extends ClientCall.Listener<MessageBatch> {
     @Override
     public void onHeaders(Metadata headers) {
       events.add(new InPlace());
     }
 
     @Override
-    public void onMessage(MessageResponse message) {
+    public void onMessage(MessageBatch message) {
       events.add(new Frame(message));
     }
 

@@ -21,6 +21,7 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.IncIdxResponse;
+import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
@@ -113,11 +114,11 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
   }
 
   @Override
-  public void subscribe(SubscribeRequest request, StreamObserver<MessageResponse> response) {
+  public void subscribeBatches(SubscribeRequest request, StreamObserver<MessageBatch> response) {
     if (fails()) {
       response.onError(StatusProto.toStatusRuntimeException(failure));
     } else {
-      response.onNext(message(request.getSubject()));
+      response.onNext(MessageBatch.newBuilder().addMessages(message(request.getSubject())).build());
     }
   }
 
