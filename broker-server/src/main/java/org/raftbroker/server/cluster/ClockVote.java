@@ -43,7 +43,7 @@ final class ClockVote {
     return all.stream().filter(other -> agree(other, clock)).count();
   }
 
-  private static boolean agree(long one, long other) {
+  static boolean agree(long one, long other) {
     return Math.abs(one - other) <= MAX_SKEW_MILLIS;
   }
 }

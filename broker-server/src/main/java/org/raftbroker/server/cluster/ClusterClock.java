@@ -34,6 +34,9 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
   private static final long PERIOD_MILLIS = 1_000;
   private static final long ANSWER_MILLIS = 2_000;
 
+  /** Clocks that all agreed are not read again for this time, unless this node's clock jumps. */
+  private static final Duration REST = Duration.ofSeconds(10);
+
   /** How many clocks are read each time: enough to find the right time in a cluster of any size. */
   private static final int MAX_ASKED = 6;
 
@@ -51,6 +54,9 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
 
   private volatile Known known;
   private volatile boolean compared;
+
+  // Only touched on the thread.
+  private boolean allAgreed;
 
   /** The right time at one moment, and its lead over this node's clock; 0 if that was right. */
   private record Known(long nanos, long millis, long correction) {}
@@ -125,13 +131,22 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
 
   private void compareOrFail() {
     try {
-      compare();
+      if (isDue()) {
+        compare();
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
       // An exception would end the comparisons without a report.
       log.atError().setCause(e).log("comparing clocks failed; retrying");
     }
+  }
+
+  /** Returns whether the clocks should be compared now. */
+  boolean isDue() {
+    return !allAgreed
+        || nanoClock.getAsLong() - known.nanos >= REST.toNanos()
+        || !ClockVote.agree(millis(), own.millis());
   }
 
   /** Reads the clocks of some other nodes and adopts the time that most clocks agree on. */
@@ -150,6 +165,10 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
         log.atTrace().setCause(e).log("a member did not report its time");
       }
     }
+    allAgreed =
+        !answers.isEmpty()
+            && answers.size() == ahead.size()
+            && answers.stream().allMatch(millis -> ClockVote.agree(millis, 0));
     if (answers.isEmpty() && !others.isEmpty()) {
       return; // without answers, the last result stays valid
     }

@@ -73,6 +73,31 @@ class ClusterClockTest {
   }
 
   @Test
+  void clocksThatAgreeAreComparedRarelyUnlessTheOwnOneLeaps() throws InterruptedException {
+    clock.compare();
+    pass(Duration.ofSeconds(9));
+    assertThat(clock.isDue()).isFalse();
+
+    pass(Duration.ofSeconds(1));
+    assertThat(clock.isDue()).isTrue();
+
+    clock.compare();
+    ownMillis += YEARS;
+    assertThat(clock.isDue()).isTrue();
+  }
+
+  @Test
+  void clocksAreComparedOftenWhileOneIsSilentOrDiffers() throws InterruptedException {
+    for (long other : List.of(-1L, START + YEARS)) {
+      others.set(0, other);
+
+      clock.compare();
+
+      assertThat(clock.isDue()).isTrue();
+    }
+  }
+
+  @Test
   void aLeapThatOthersConfirmIsBelieved() throws InterruptedException {
     clock.compare();
     ownMillis += YEARS; // the machine was suspended
