@@ -15,10 +15,15 @@ final class PublishLoad implements Load {
   /** Bodies are random, so that compression gains nothing, and the same in each run. */
   private static final long BODY_SEED = 7;
 
+  /** Bodies repeat after so many bytes, far more than a store compresses at a time. */
+  private static final int NOISE_BYTES = 1 << 20;
+
   private final List<Caller> callers = new ArrayList<>();
   private final Subjects subjects;
   private final Meter meter;
   private final Duration timeout;
+  private final int bodyBytes;
+  private final ByteString noise;
 
   /** A way to publish with the client. */
   interface Way {
@@ -42,7 +47,8 @@ final class PublishLoad implements Load {
     this.subjects = subjects;
     this.meter = meter;
     this.timeout = settings.timeout();
-    ByteString body = ByteString.copyFrom(noise(settings.bodyBytes()));
+    this.bodyBytes = settings.bodyBytes();
+    this.noise = ByteString.copyFrom(noise(NOISE_BYTES + bodyBytes));
     int used = Math.min(outstanding, clients.all().size());
     double ratePerSecond = limit == Long.MAX_VALUE ? settings.ratePerSecond() : 0;
     long startNanos = System.nanoTime();
@@ -57,7 +63,11 @@ final class PublishLoad implements Load {
               limit == Long.MAX_VALUE ? limit : share(limit, used, i),
               (caller, number, intended) ->
                   publish(
-                      caller, way, (int) ((first + number) % subjects.count()), body, intended)));
+                      caller,
+                      way,
+                      (int) ((first + number) % subjects.count()),
+                      body(number * used + first),
+                      intended)));
     }
   }
 
@@ -88,6 +98,11 @@ final class PublishLoad implements Load {
     }
     Publisher publisher = client.publisher(); // closed together with the client
     return publisher::publish;
+  }
+
+  private ByteString body(long number) {
+    int from = (int) (number * bodyBytes % NOISE_BYTES);
+    return noise.substring(from, from + bodyBytes);
   }
 
   private void publish(Caller caller, Way way, int subject, ByteString body, long intendedNanos)
