@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
     description = {
       "Measures RaftBroker and other brokers in turns on this machine, and writes"
           + " docs/performance.md, .svg and .jsonl.",
-      "A turn takes four minutes and up to 15 GB of disk."
+      "A turn takes five minutes and up to 15 GB of disk."
     })
 public final class Compare implements Callable<Integer> {
   private static final Path DOCS = ServerProgram.launcher().resolveSibling("../docs").normalize();

@@ -13,7 +13,8 @@ enum Row {
   MANY_SUBJECTS("publish, 4,096 outstanding, 1,000 subjects", "%,.0f/s", true),
   CPU("processor time of the servers for a million messages", "%.0f s", false),
   MEMORY("resident memory of the largest server", "%,.0f MiB", false),
-  COLD_START("rate 5 to 15 s after a start, of the warm rate", "%.0f %%", true);
+  COLD_PUBLISHER("new servers, 512 outstanding: half the rate after", "%.0f s", false),
+  COLD_CALLERS("new servers, 30 callers: part of the rate in seconds 5 to 15", "%.0f %%", true);
 
   final String title;
   private final String format;
