@@ -47,7 +47,7 @@ final class FanoutLoad implements Load {
           new Reader(
               clients.channel(i),
               subjects.name(0),
-              false,
+              true,
               meter,
               (reader, message) -> delivered(message)));
     }

@@ -72,9 +72,9 @@ final class BenchCommand {
               defaultValue = "500000",
               description = "How many to publish first. Default: 500000.")
           int messages,
-      @Option(names = "--batches", description = "Use SubscribeBatches: many messages in a frame.")
-          boolean batches) {
-    return show(workloads(options).subscribe(subscribers, messages, batches));
+      @Option(names = "--single", description = "Use Subscribe instead of SubscribeBatches.")
+          boolean single) {
+    return show(workloads(options).subscribe(subscribers, messages, !single));
   }
 
   @Command(

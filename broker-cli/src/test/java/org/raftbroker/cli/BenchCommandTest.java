@@ -114,13 +114,13 @@ class BenchCommandTest {
 
   @ParameterizedTest
   @CsvSource({"false", "true"})
-  void subscribeIsMeasuredAndVerified(boolean batches) {
+  void subscribeIsMeasuredAndVerified(boolean single) {
     String[] args = {"subscribe", "--messages", "500", "--subscribers", "2"};
     JsonObject json =
         json(
-            batches
+            single
                 ? bench(
-                    Stream.concat(Arrays.stream(args), Stream.of("--batches"))
+                    Stream.concat(Arrays.stream(args), Stream.of("--single"))
                         .toArray(String[]::new))
                 : bench(args));
 
