@@ -76,6 +76,14 @@ final class NatsServers implements Servers {
         .atMost(START_BOUND)
         .ignoreExceptions()
         .until(() -> createStream(connection));
+    // The other servers learn of the stream a moment later.
+    for (int n = 0; n < COUNT; n++) {
+      int server = n;
+      Awaitility.await("NATS takes a message; its logs are in " + directory)
+          .atMost(START_BOUND)
+          .ignoreExceptionsInstanceOf(IOException.class)
+          .until(() -> caller(server).publish(Load.SUBJECTS + 0, new byte[0]).isDone());
+    }
   }
 
   /**
