@@ -116,6 +116,23 @@ final class LogFiles {
     }
   }
 
+  /**
+   * Removes the oldest files, until those that end before the snapshot's last entry have at most
+   * {@code keptBytes}.
+   */
+  void shorten(long snapshotIndex, long keptBytes) throws IOException {
+    List<Segment> old =
+        segments().stream().takeWhile(one -> 0 <= one.last && one.last < snapshotIndex).toList();
+    long bytes = 0;
+    for (Segment segment : old) {
+      bytes += Files.size(segment.file);
+    }
+    for (int i = 0; bytes > keptBytes; i++) {
+      bytes -= Files.size(old.get(i).file);
+      Files.delete(old.get(i).file);
+    }
+  }
+
   /** Returns the files of the log, oldest first. */
   List<Segment> segments() throws IOException {
     List<Segment> segments = new ArrayList<>();

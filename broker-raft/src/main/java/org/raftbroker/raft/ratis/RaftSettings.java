@@ -86,7 +86,6 @@ final class RaftSettings {
 
     // ShardMaintenance decides when to take a snapshot; Ratis counts entries, whatever their size.
     Snapshot.setAutoTriggerEnabled(properties, false);
-    Snapshot.setRetentionFileNum(properties, 2);
     Snapshot.setCreationGap(properties, 1);
 
     Read.setOption(properties, Read.Option.LINEARIZABLE);

@@ -394,7 +394,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     };
   }
 
-  /** Takes a snapshot if this much of the log has been applied since the last one. */
+  /** Takes a snapshot if this much of the log has been applied since the last one. Blocks. */
   void snapshotIfDue(long bytes, long entries, long keepEntries) {
     ShardStateMachine machine = stateMachine;
     if (machine == null
@@ -402,6 +402,12 @@ final class RatisReplica implements ReplicatedShard.Replica {
         || (machine.bytesSinceSnapshot.get() < bytes
             && machine.entriesSinceSnapshot.get() < entries)
         || isWaitingForFollower(machine, keepEntries)) {
+      return;
+    }
+    try {
+      machine.prepareSnapshot();
+    } catch (IOException | StoreException e) {
+      snapshotFailed(e);
       return;
     }
     long before = machine.snapshotIndex();
@@ -413,13 +419,20 @@ final class RatisReplica implements ReplicatedShard.Replica {
                   boolean isTaken = failure == null && reply.isSuccess();
                   // If two requests overlap, Ratis may answer only one.
                   if (!isTaken && machine.snapshotIndex() == before) {
-                    logger
-                        .atWarn()
-                        .setCause(failure != null ? failure : reply.getException())
-                        .addKeyValue("shard", number)
-                        .log("snapshot failed; the log grows until one succeeds");
+                    snapshotFailed(failure != null ? failure : reply.getException());
                   }
                 });
+  }
+
+  private void snapshotFailed(Throwable cause) {
+    logger
+        .atWarn()
+        .setCause(cause)
+        .addKeyValue("shard", number)
+        .log("snapshot failed; the log grows until one succeeds");
+    if (cause instanceof StoreException failure && failure.isDamage()) {
+      damaged(failure);
+    }
   }
 
   /**

@@ -24,10 +24,10 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * The regular work of shards, on one thread, once a second. The leader proposes to remove what has
- * expired or become unreadable. Every replica takes its snapshots. Replicas arrive and leave
- * ({@link ReplicaMoves}). Leaders are spread: each shard has a preferred leader, which asks for
- * leadership after it has followed for a while.
+ * The regular work of shards, once a second. The leader proposes to remove what has expired or
+ * become unreadable. Every replica takes its snapshots, on a second thread. Replicas arrive and
+ * leave ({@link ReplicaMoves}). Leaders are spread: each shard has a preferred leader, which asks
+ * for leadership after it has followed for a while.
  *
  * <p>The preferred leader asks, rather than the current one offering, because only the preferred
  * one knows that it is healthy and not about to stop.
@@ -63,6 +63,8 @@ final class ShardMaintenance implements AutoCloseable {
   private final LongSupplier clockMillis;
   private final ScheduledExecutorService thread =
       Executors.newSingleThreadScheduledExecutor(RatisNode.daemon("shard-maintenance"));
+  private final ScheduledExecutorService snapshots =
+      Executors.newSingleThreadScheduledExecutor(RatisNode.daemon("snapshots"));
   private final int[] patience;
   private final long[] committedBefore;
   private final ReplicaMoves moves;
@@ -94,20 +96,30 @@ final class ShardMaintenance implements AutoCloseable {
     Arrays.fill(patience, PATIENCE);
   }
 
+  private interface Work {
+    void run(int shard)
+        throws IOException, InterruptedException, ExecutionException, TimeoutException;
+  }
+
   void start() {
+    repeat(thread, this::maintain);
+    repeat(snapshots, this::snapshotIfDue);
+  }
+
+  private void repeat(ScheduledExecutorService executor, Work work) {
     var unused =
-        thread.scheduleWithFixedDelay(
-            this::maintainAll, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+        executor.scheduleWithFixedDelay(
+            () -> forEachShard(work), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
   }
 
   void stopAskingForLeadership() {
     asksForLeadership = false;
   }
 
-  private void maintainAll() {
+  private void forEachShard(Work work) {
     for (int shard = 0; shard < shards.size(); shard++) {
       try {
-        maintain(shard);
+        work.run(shard);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         return;
@@ -125,15 +137,20 @@ final class ShardMaintenance implements AutoCloseable {
     if (replica.isOutOfService() || replica.isQuarantined()) {
       return;
     }
-    replica.snapshotIfDue(
-        config.snapshotEveryBytes(),
-        RaftSettings.snapshotEveryEntries(config, shards.size()),
-        config.keepEntries());
     if (replica.log.leads()) {
       expire(shard);
       ageLimits.get(shard).enforce();
     }
     askForLeadership(shard, replica);
+  }
+
+  private void snapshotIfDue(int shard) {
+    replicas
+        .get(shard)
+        .snapshotIfDue(
+            config.snapshotEveryBytes(),
+            RaftSettings.snapshotEveryEntries(config, shards.size()),
+            config.keepEntries());
   }
 
   private void expire(int shard) throws InterruptedException, ExecutionException, TimeoutException {
@@ -215,6 +232,7 @@ final class ShardMaintenance implements AutoCloseable {
   @Override
   public void close() {
     thread.shutdownNow();
+    snapshots.shutdownNow();
     steps.shutdownNow();
     try {
       if (!steps.awaitTermination(MAX_STEP_SECONDS, TimeUnit.SECONDS)) {

@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientRequest;
@@ -33,6 +34,7 @@ import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,15 +43,18 @@ import org.slf4j.LoggerFactory;
  * writes, notifies. Any failure takes the replica out of service, because it could serve wrong data
  * afterwards.
  *
- * <p>Entries are applied on one thread, Ratis' updater for the group, which also takes and loads
- * snapshots.
+ * <p>Entries are applied on one thread, Ratis' updater for the group, which also publishes and
+ * loads snapshots. Another thread prepares them, because that takes longer the larger the store is.
  */
 final class ShardStateMachine extends BaseStateMachine {
   private static final Logger log = LoggerFactory.getLogger(ShardStateMachine.class);
 
+  /** Log before the snapshot that a start keeps for lagging followers. Ratis reads all of it. */
+  private static final long KEPT_AT_START_BYTES = 64L << 20;
+
   private final RatisReplica replica;
   private final ApplyListener listener;
-  private volatile boolean failed;
+  private volatile boolean stopped; // after a failure, or closed
   private final SnapshotDirectory snapshots = new SnapshotDirectory(this::verifyBeforeSending);
 
   // Written on the apply thread, read by the thread that decides when to take a snapshot.
@@ -58,6 +63,12 @@ final class ShardStateMachine extends BaseStateMachine {
 
   /** How many followers are being sent a snapshot, including the time to read it before. */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
+
+  /** Held while a snapshot is made, so that neither the store nor the directory is replaced. */
+  private final Object snapshotLock = new Object();
+
+  // The last entry in the unfinished snapshot, once that is complete. Guarded by snapshotLock.
+  private @Nullable TermIndex prepared;
 
   ShardStateMachine(RatisReplica replica, ApplyListener listener) {
     this.replica = replica;
@@ -86,9 +97,10 @@ final class ShardStateMachine extends BaseStateMachine {
     // Ratis reads all entries since the snapshot, and keeps them in memory until it begins the next
     // file of the log. A new snapshot limits them to those that the store had not written yet.
     if (store.appliedIndex() > snapshotIndex()) {
-      publishSnapshot(store);
+      publishSnapshot(checkpoint(store));
     }
     replica.logFiles.dropIfBehind(snapshotIndex());
+    replica.logFiles.shorten(snapshotIndex(), KEPT_AT_START_BYTES);
     SnapshotInfo snapshot = snapshots.getLatestSnapshot();
     if (snapshot != null) {
       // Ratis applies the entries after the snapshot again; those that the store has are skipped.
@@ -168,6 +180,16 @@ final class ShardStateMachine extends BaseStateMachine {
       return null;
     } catch (IOException e) {
       throw new UncheckedIOException("Ratis does not know the replica that it serves", e);
+    }
+  }
+
+  /** Makes a change of members durable before the store has a later entry. */
+  @Override
+  public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto members) {
+    try {
+      snapshots.syncMembers();
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot record the members of the shard", e);
     }
   }
 
@@ -254,7 +276,7 @@ final class ShardStateMachine extends BaseStateMachine {
   }
 
   private void fail(String what, Throwable cause) {
-    failed = true;
+    stopped = true;
     replica.outOfService(what, cause);
   }
 
@@ -268,46 +290,56 @@ final class ShardStateMachine extends BaseStateMachine {
     return snapshot == null ? RaftLog.INVALID_LOG_INDEX : snapshot.getIndex();
   }
 
-  @Override
-  public long takeSnapshot() throws IOException {
-    RocksShardStore store = replica.reader.store();
-    if (store == null || failed) {
-      return RaftLog.INVALID_LOG_INDEX;
-    }
-    entriesSinceSnapshot.set(0);
-    bytesSinceSnapshot.set(0);
-    long index = store.appliedIndex();
-    if (index <= snapshotIndex()) {
-      return snapshotIndex();
-    }
-    try {
-      publishSnapshot(store);
-    } catch (StoreException e) {
-      if (e.isDamage()) {
-        fail("the store cannot be copied", e);
+  /** Copies the store for {@link #takeSnapshot}. Blocks; entries are applied meanwhile. */
+  void prepareSnapshot() throws IOException {
+    synchronized (snapshotLock) {
+      RocksShardStore store = replica.reader.store();
+      if (store == null || stopped || getLifeCycleState() != LifeCycle.State.RUNNING) {
+        return;
       }
-      // After any other exception, Ratis would close the replica without reporting why.
-      throw new IOException(e.getMessage(), e);
+      entriesSinceSnapshot.set(0);
+      bytesSinceSnapshot.set(0);
+      prepared = null;
+      prepared = checkpoint(store);
     }
-    return index;
   }
 
-  private void publishSnapshot(RocksShardStore store) throws IOException {
-    long start = System.nanoTime();
-    Path unfinished = snapshots.unfinished();
+  private TermIndex checkpoint(RocksShardStore store) throws IOException {
+    Path unfinished = snapshots.makeRoom();
     store.checkpoint(unfinished);
-    snapshots.publish(unfinished, TermIndex.valueOf(store.appliedTerm(), store.appliedIndex()));
+    RocksStores.LastEntry last = replica.stores.lastEntry(unfinished);
+    return TermIndex.valueOf(last.term(), last.index());
+  }
+
+  /** Publishes the prepared snapshot. Ratis then drops the log before the returned index. */
+  @Override
+  public long takeSnapshot() throws IOException {
+    synchronized (snapshotLock) {
+      TermIndex last = prepared;
+      prepared = null;
+      if (last != null && !stopped && last.getIndex() > snapshotIndex()) {
+        publishSnapshot(last);
+      }
+      return snapshotIndex();
+    }
+  }
+
+  private void publishSnapshot(TermIndex last) throws IOException {
+    snapshots.publish(last);
     log.atInfo()
         .addKeyValue("shard", replica.number)
-        .addKeyValue("index", store.appliedIndex())
-        .addKeyValue("millis", (System.nanoTime() - start) / 1_000_000)
+        .addKeyValue("index", last.getIndex())
         .log("snapshot taken");
   }
 
+  /** Stops making snapshots. Ratis calls this before it replaces their directory. */
   @Override
   public void pause() {
-    getLifeCycle().transition(LifeCycle.State.PAUSING);
-    getLifeCycle().transition(LifeCycle.State.PAUSED);
+    synchronized (snapshotLock) {
+      prepared = null;
+      getLifeCycle().transition(LifeCycle.State.PAUSING);
+      getLifeCycle().transition(LifeCycle.State.PAUSED);
+    }
   }
 
   /** Loads a snapshot that the leader has sent in place of ours, even if it is older. */
@@ -340,6 +372,9 @@ final class ShardStateMachine extends BaseStateMachine {
 
   @Override
   public void close() {
+    synchronized (snapshotLock) {
+      stopped = true;
+    }
     RocksShardStore store = replica.reader.store();
     replica.reader.use(null);
     if (store != null) {

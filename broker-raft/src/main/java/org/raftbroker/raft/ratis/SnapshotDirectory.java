@@ -152,20 +152,32 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  /** Returns a path to write a checkpoint to; {@link #publish} makes it a snapshot. */
-  Path unfinished() throws IOException {
+  /**
+   * Deletes all snapshots but the latest, and returns a path to write a checkpoint to; {@link
+   * #publish} makes it a snapshot.
+   */
+  Path makeRoom() throws IOException {
+    for (Named old : newestFirst(place()).stream().skip(1).toList()) {
+      deleteTree(old.path);
+    }
     Path unfinished = place().resolve(UNFINISHED);
     deleteTree(unfinished);
     return unfinished;
   }
 
-  void publish(Path unfinished, TermIndex at) throws IOException {
-    // Ratis renames the file with the group's members without an fsync. Once the log is purged up
-    // to the snapshot, only that file has them.
+  /**
+   * Makes the file with the group's members durable; Ratis renames it without an fsync. Once the
+   * log is dropped up to a snapshot, only that file has them.
+   */
+  void syncMembers() throws IOException {
     Durable.sync(place().resolveSibling("current"));
+  }
+
+  void publish(TermIndex at) throws IOException {
+    syncMembers();
     Path snapshot = place().resolve("snapshot." + at.getTerm() + "_" + at.getIndex());
     deleteTree(snapshot);
-    Files.move(unfinished, snapshot, StandardCopyOption.ATOMIC_MOVE);
+    Files.move(place().resolve(UNFINISHED), snapshot, StandardCopyOption.ATOMIC_MOVE);
     Durable.sync(place());
     reload();
   }
@@ -178,14 +190,9 @@ final class SnapshotDirectory implements StateMachineStorage {
   @Override
   public void format() {}
 
+  /** Does nothing, because Ratis calls it on the apply thread; see {@link #makeRoom}. */
   @Override
-  public void cleanupOldSnapshots(SnapshotRetentionPolicy policy) throws IOException {
-    List<Named> snapshots = newestFirst(place());
-    int kept = Math.max(1, policy.getNumSnapshotsRetained());
-    for (int i = kept; i < snapshots.size(); i++) {
-      deleteTree(snapshots.get(i).path);
-    }
-  }
+  public void cleanupOldSnapshots(SnapshotRetentionPolicy policy) {}
 
   private Path place() {
     Path place = directory;

@@ -142,6 +142,27 @@ final class LogFilesTest {
     assertThat(names()).isEmpty();
   }
 
+  @Test
+  void shorteningRemovesOnlyTheOldestFilesBeforeTheSnapshot() throws IOException {
+    for (int first = 10; first < 30; first += 5) {
+      closed(first, 5);
+    }
+    Files.write(current.resolve("log_inprogress_30"), new LogSegment(30, 2, 100).bytes);
+    LogFiles files = new LogFiles(group);
+
+    files.shorten(NO_SNAPSHOT, 0);
+    assertThat(names()).hasSize(5);
+
+    files.shorten(24, Files.size(current.resolve("log_15-19")));
+    assertThat(names()).hasSize(4).startsWith("log_15-19");
+
+    files.shorten(24, 0);
+    assertThat(names()).containsExactly("log_20-24", "log_25-29", "log_inprogress_30");
+
+    files.shorten(31, 0);
+    assertThat(names()).containsExactly("log_inprogress_30");
+  }
+
   private void closed(long first, int entries) throws IOException {
     Files.write(
         current.resolve("log_" + first + "-" + (first + entries - 1)),

@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Function;
@@ -12,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.StoreException;
 import org.rocksdb.Checkpoint;
 import org.rocksdb.ColumnFamilyHandle;
-import org.rocksdb.FlushOptions;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.ReadTier;
 import org.rocksdb.RocksDB;
@@ -31,6 +31,9 @@ import org.rocksdb.WriteOptions;
 final class Database implements AutoCloseable {
   /** Short compared with writing or merging a file, which makes room in memory. */
   private static final long ROOM_POLL_NANOS = 1_000_000;
+
+  /** The limit on writes may end at any time, so a waiting write tries at least this often. */
+  private static final long MAX_DELAY_NANOS = 1_000_000_000;
 
   /** Returned by {@link #messageInMemory} if only the disk can tell. */
   static final byte[] NOT_IN_MEMORY = {};
@@ -110,6 +113,11 @@ final class Database implements AutoCloseable {
   /** Passes rows before {@code end} to {@code wanted}, by rising key, until it returns false. */
   void scan(ColumnFamilyHandle family, byte[] from, byte[] end, Predicate<Row> wanted) {
     iterate(family, from, end, iterator -> wanted.test(row(iterator)));
+  }
+
+  /** Passes the frames of messages as {@link #scan} does, but copies no keys. */
+  void scanFrames(byte[] from, byte[] end, Predicate<byte[]> wanted) {
+    iterate(messages, from, end, iterator -> wanted.test(iterator.value()));
   }
 
   private void iterate(
@@ -198,9 +206,22 @@ final class Database implements AutoCloseable {
           throw new RocksDBException(
               "a file could not be written; check that the disk has space and is healthy");
         }
-        LockSupport.parkNanos(ROOM_POLL_NANOS);
+        LockSupport.parkNanos(ROOM_POLL_NANOS + delayNanos(batch));
       }
     }
+  }
+
+  /**
+   * Returns how long a refused batch must wait while RocksDB limits the rate of writes, because
+   * merging is behind. It counts the refused try as well as the next one. Faster tries would use up
+   * the rate, and none would succeed until the merge ends.
+   */
+  private long delayNanos(WriteBatch batch) throws RocksDBException {
+    long bytesPerSecond = db.getLongProperty("rocksdb.actual-delayed-write-rate");
+    return bytesPerSecond == 0
+        ? 0
+        : Math.min(
+            MAX_DELAY_NANOS, TimeUnit.SECONDS.toNanos(2 * batch.getDataSize()) / bytesPerSecond);
   }
 
   private static boolean isIncomplete(RocksDBException e) {
@@ -213,9 +234,7 @@ final class Database implements AutoCloseable {
     whileOpen(
         "copy",
         () -> {
-          try (FlushOptions flush = new FlushOptions().setWaitForFlush(true);
-              Checkpoint checkpoint = Checkpoint.create(db)) {
-            db.flush(flush, families);
+          try (Checkpoint checkpoint = Checkpoint.create(db)) {
             checkpoint.createCheckpoint(target.toString());
             return target;
           }

@@ -165,13 +165,12 @@ class RocksShardReader implements ShardReader {
       return found;
     }
     long[] bytes = {0};
-    store.db.scan(
-        store.db.messages,
+    store.db.scanFrames(
         Rows.messageKey(state.number(), fromId),
         Rows.after(Rows.MESSAGE, state.number()),
-        row -> {
-          found.add(StoredMessage.ofFrame(subject, row.value()));
-          bytes[0] += row.value().length;
+        frame -> {
+          found.add(StoredMessage.ofFrame(subject, frame));
+          bytes[0] += frame.length;
           return bytes[0] < maxBytes;
         });
     return found;

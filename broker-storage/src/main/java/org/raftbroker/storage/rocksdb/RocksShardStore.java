@@ -33,8 +33,8 @@ import org.rocksdb.WriteBatch;
  * {@link Rows} describes. Each log entry is one write batch. The Raft log is the write-ahead log:
  * after a crash, it restores what the store has lost, from {@link #appliedIndex()} on.
  *
- * <p>{@link #write}, {@link #view} and {@link #checkpoint} are only for the shard's apply thread;
- * {@link #reader()} is for any thread.
+ * <p>{@link #write} and {@link #view} are only for the shard's apply thread; {@link #reader()} and
+ * {@link #checkpoint} are for any thread.
  */
 public final class RocksShardStore implements AutoCloseable {
   /**
@@ -358,7 +358,8 @@ public final class RocksShardStore implements AutoCloseable {
 
   /**
    * Copies the whole store to {@code directory}, which must not exist and must be on the same file
-   * system (files are hard links). Everything up to {@link #appliedIndex()} is on disk afterwards.
+   * system (files are hard links). The copy is durable, and has whole entries: those applied before
+   * the call, and perhaps later ones; see {@link RocksStores#lastEntry}.
    */
   public void checkpoint(Path directory) {
     db.checkpoint(directory);

@@ -54,6 +54,9 @@ public final class RocksStores implements AutoCloseable {
    */
   private static final int MERGED_FILES = 16;
 
+  /** The same for the other rows. A new idempotency key is searched in each of these files. */
+  private static final int MERGED_ROW_FILES = 4;
+
   /**
    * Threads that write and merge files, for all stores together: half of the processors, because
    * publishing needs the rest, but at least one to write while another one merges.
@@ -74,7 +77,8 @@ public final class RocksStores implements AutoCloseable {
   private final WriteBufferManager writeBuffers;
   private final BloomFilter filter;
   private final DBOptions options;
-  private final ColumnFamilyOptions familyOptions;
+  private final ColumnFamilyOptions messageOptions;
+  private final ColumnFamilyOptions rowOptions;
   private final long subjectBytes;
 
   public RocksStores(StoreConfig config, int shards) {
@@ -96,6 +100,8 @@ public final class RocksStores implements AutoCloseable {
             .setWriteBufferManager(writeBuffers)
             .setMaxBackgroundJobs(BACKGROUND_THREADS)
             .setMaxOpenFiles(512)
+            // In small parts, so that the fsync of a log does not wait for a whole file.
+            .setBytesPerSync(1 << 20)
             .setKeepLogFileNum(2)
             .setMaxLogFileSize(1 << 20)
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
@@ -105,7 +111,7 @@ public final class RocksStores implements AutoCloseable {
     // A buffer takes its memory block by block. If the first blocks of all stores filled the shared
     // memory, every write would have to flush, and nothing else would progress.
     long blockBytes = config.writeBufferBytes() / (BLOCKS * FAMILIES * shards);
-    familyOptions =
+    messageOptions =
         ColumnFamilyOptions.getColumnFamilyOptionsFromProps(inRows())
             .setWriteBufferSize(writeBufferBytes)
             .setArenaBlockSize(Math.min(writeBufferBytes / BLOCKS, blockBytes))
@@ -134,6 +140,12 @@ public final class RocksStores implements AutoCloseable {
                     .setMetadataBlockSize(4 * 1024)
                     .setFilterPolicy(filter)
                     .setFormatVersion(5));
+    rowOptions =
+        new ColumnFamilyOptions(messageOptions)
+            .setLevel0FileNumCompactionTrigger(MERGED_ROW_FILES)
+            .setMaxBytesForLevelBase(MERGED_ROW_FILES * writeBufferBytes)
+            .setMemtableWholeKeyFiltering(true)
+            .setMemtablePrefixBloomSizeRatio(0.01);
   }
 
   /**
@@ -191,8 +203,8 @@ public final class RocksStores implements AutoCloseable {
               options,
               directory.toString(),
               List.of(
-                  new ColumnFamilyDescriptor(RocksDB.DEFAULT_COLUMN_FAMILY, familyOptions),
-                  new ColumnFamilyDescriptor(Rows.MESSAGES_FAMILY, familyOptions)),
+                  new ColumnFamilyDescriptor(RocksDB.DEFAULT_COLUMN_FAMILY, rowOptions),
+                  new ColumnFamilyDescriptor(Rows.MESSAGES_FAMILY, messageOptions)),
               families);
       Database database = new Database(db, families, directory);
       try {
@@ -206,6 +218,25 @@ public final class RocksStores implements AutoCloseable {
     } catch (IOException e) {
       throw new StoreException(
           "cannot create the store in " + directory + ": " + e.getMessage(), e);
+    }
+  }
+
+  /** The Raft term and log index of an entry; 0 and -1 if there is none. */
+  public record LastEntry(long term, long index) {}
+
+  /**
+   * Returns the last entry in a checkpoint, without changing its files.
+   *
+   * @throws StoreException if the checkpoint cannot be read
+   */
+  public LastEntry lastEntry(Path checkpoint) {
+    try (Options readOnly = new Options(options, rowOptions);
+        RocksDB db = RocksDB.openReadOnly(readOnly, checkpoint.toString())) {
+      byte[] value = db.get(Rows.numbers(Rows.POSITION));
+      Rows.Position position = value == null ? Rows.Position.START : Rows.Position.of(value);
+      return new LastEntry(position.term(), position.logIndex());
+    } catch (RocksDBException e) {
+      throw Database.failure("read", checkpoint, e);
     }
   }
 
@@ -301,7 +332,13 @@ public final class RocksStores implements AutoCloseable {
   @Override
   public void close() {
     List.<RocksObject>of(
-            options, familyOptions, filter, writeBuffers, writeBufferAccount, blockCache)
+            options,
+            messageOptions,
+            rowOptions,
+            filter,
+            writeBuffers,
+            writeBufferAccount,
+            blockCache)
         .forEach(RocksObject::close);
   }
 }

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -79,6 +80,39 @@ final class RocksStoresTest {
     }
     try (RocksShardStore unchanged = stores.open(checkpoint)) {
       assertThat(unchanged.reader().head(ORDERS)).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void readingTheLastEntryLeavesACheckpointAsItIs() throws IOException {
+    List<Path> before = files(checkpoint);
+
+    assertThat(stores.lastEntry(checkpoint))
+        .isEqualTo(new RocksStores.LastEntry(EntryWriter.TERM, 0));
+
+    assertThat(files(checkpoint)).containsExactlyInAnyOrderElementsOf(before);
+  }
+
+  @Test
+  void aCheckpointDuringWritesHasExactlyTheEntriesUpToItsLastOne() {
+    try (RocksShardStore store = stores.open(directory.resolve("busy"))) {
+      for (int i = 0; i < 10; i++) {
+        Path copy = directory.resolve("copy-" + i);
+        long before = entry(store, 1_000).append(ORDERS, new byte[100]).write().get(0);
+        CompletableFuture<Void> copying = CompletableFuture.runAsync(() -> store.checkpoint(copy));
+        while (!copying.isDone()) {
+          entry(store, 1_000).append(ORDERS, new byte[100]).write();
+        }
+        copying.join();
+
+        long entries = stores.lastEntry(copy).index() + 1;
+        try (RocksShardStore copied = stores.open(copy)) {
+          assertThat(copied.reader().head(ORDERS))
+              .isEqualTo(entries)
+              .isGreaterThanOrEqualTo(before);
+          assertThat(copied.reader().stored(ORDERS, 1, Integer.MAX_VALUE)).hasSize((int) entries);
+        }
+      }
     }
   }
 
