@@ -15,7 +15,7 @@ import org.raftbroker.storage.MessageRun;
  *
  * <p>After a read of the store, it sends as many messages as the transport accepts, drops the rest
  * and reads them again when the transport is ready. The next read is only as large as what was
- * accepted. Reads grow again while everything is accepted.
+ * accepted. Reads grow again while the transport would accept more.
  *
  * <p>It sends progress only after it has sent everything up to the head: the first time that this
  * is so, and after each call of {@link #progress}. A subscription that is behind sends none: its
@@ -284,10 +284,12 @@ public final class Subscription {
     if (cut) {
       readBytes = (int) Math.min(context.maxReadBytes(), Math.max(MIN_READ_BYTES, run.bytes));
     } else {
-      readBytes = Math.min(context.maxReadBytes(), 2 * readBytes);
       run.next = Math.max(run.next, read.completeTo() + 1);
     }
     run.end();
+    if (!cut && isReady()) {
+      readBytes = Math.min(context.maxReadBytes(), 2 * readBytes);
+    }
     drain();
   }
 
