@@ -80,7 +80,7 @@ final class Load {
         (System.nanoTime() - start) / 1e9,
         acknowledged.sum() - acknowledgedBefore,
         delivered.sum() - deliveredBefore,
-        micros.getIntervalHistogram().getValueAtPercentile(50) / 1e3,
+        micros.getIntervalHistogram(),
         cpuSeconds() - cpuBefore,
         servers.pids().stream().mapToLong(ProcessStat::residentBytes).max().orElseThrow());
   }

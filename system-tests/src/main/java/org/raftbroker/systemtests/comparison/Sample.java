@@ -1,9 +1,11 @@
 package org.raftbroker.systemtests.comparison;
 
+import org.HdrHistogram.Histogram;
+
 /**
  * The result of one workload.
  *
- * @param p50Millis median time from publish to acknowledgement
+ * @param micros times from publish to acknowledgement
  * @param cpuSeconds processor time of all servers
  * @param residentBytes memory of the largest server at the end
  */
@@ -11,9 +13,26 @@ record Sample(
     double seconds,
     long acknowledged,
     long delivered,
-    double p50Millis,
+    Histogram micros,
     double cpuSeconds,
     long residentBytes) {
+
+  /** Returns the result of this measurement and another one together. */
+  Sample plus(Sample other) {
+    Histogram both = micros.copy();
+    both.add(other.micros);
+    return new Sample(
+        seconds + other.seconds,
+        acknowledged + other.acknowledged,
+        delivered + other.delivered,
+        both,
+        cpuSeconds + other.cpuSeconds,
+        Math.max(residentBytes, other.residentBytes));
+  }
+
+  double p50Millis() {
+    return micros.getValueAtPercentile(50) / 1e3;
+  }
 
   double acknowledgedPerSecond() {
     return acknowledged / seconds;

@@ -12,6 +12,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.raftbroker.bench.FsyncProbe;
@@ -40,7 +41,13 @@ public record Turn(
   private static final Duration COLD_BOUND = Duration.ofMinutes(5);
 
   /** How long a workload needs to reach its full rate after the warm-up. */
-  private static final Duration SETTLE = Duration.ofSeconds(1);
+  private static final Duration SETTLE = Duration.ofMillis(500);
+
+  /**
+   * Workloads are measured in turns of about this length. Otherwise, a merge of files or a slow
+   * moment of the machine would decide one row alone.
+   */
+  private static final Duration SLICE = Duration.ofSeconds(2);
 
   static Turn take(Contender contender, Path directory, Duration warmUp, Duration measured)
       throws Exception {
@@ -123,17 +130,26 @@ public record Turn(
     List<Servers.Publishing> callers = callers(servers);
     Function<Workload, List<Servers.Publishing>> ways =
         workload -> workload == Workload.CALLERS ? callers : publisher;
-    for (Workload workload : EnumSet.complementOf(EnumSet.of(Workload.MANY_SUBJECTS))) {
+    Workload last = Workload.MANY_SUBJECTS;
+    Set<Workload> others = EnumSet.complementOf(EnumSet.of(last));
+    for (Workload workload : others) {
       var unused =
           new Load(servers, workload).run(ways.apply(workload), SETTLE, share(warmUp, workload));
     }
     Map<Workload, Sample> samples = new EnumMap<>(Workload.class);
-    for (Workload workload : Workload.values()) {
-      Duration before = workload == Workload.MANY_SUBJECTS ? share(warmUp, workload) : SETTLE;
-      Sample sample = new Load(servers, workload).run(ways.apply(workload), before, measured);
-      System.err.printf("  %-16s %,10.0f/s%n", workload, sample.acknowledgedPerSecond());
-      samples.put(workload, sample);
+    long slices = Math.max(1, measured.dividedBy(SLICE));
+    for (int i = 0; i < slices; i++) {
+      for (Workload workload : others) {
+        Sample slice =
+            new Load(servers, workload)
+                .run(ways.apply(workload), SETTLE, measured.dividedBy(slices));
+        samples.merge(workload, slice, Sample::plus);
+      }
     }
+    samples.put(last, new Load(servers, last).run(publisher, share(warmUp, last), measured));
+    samples.forEach(
+        (workload, sample) ->
+            System.err.printf("  %-16s %,10.0f/s%n", workload, sample.acknowledgedPerSecond()));
     return samples;
   }
 
