@@ -33,6 +33,8 @@ final class LogFiles {
   private static final Pattern CLOSED = Pattern.compile("log_(\\d+)-(\\d+)");
   private static final Pattern OPEN = Pattern.compile("log_inprogress_(\\d+)");
 
+  private static final int DROPPED_FILES = 10;
+
   private final Path groupDirectory;
 
   // Only touched by the thread that starts the replica.
@@ -121,8 +123,7 @@ final class LogFiles {
    * {@code keptBytes}.
    */
   void shorten(long snapshotIndex, long keptBytes) throws IOException {
-    List<Segment> old =
-        segments().stream().takeWhile(one -> 0 <= one.last && one.last < snapshotIndex).toList();
+    List<Segment> old = endingBefore(snapshotIndex);
     long bytes = 0;
     for (Segment segment : old) {
       bytes += Files.size(segment.file);
@@ -131,6 +132,21 @@ final class LogFiles {
       bytes -= Files.size(old.get(i).file);
       Files.delete(old.get(i).file);
     }
+  }
+
+  /**
+   * Returns up to which entry to drop the log now; -1 if no file ends before {@code index}. The log
+   * writes nothing while it deletes files, and a hundred of them took a second. So a step has only
+   * ten files, or a tenth of them if that is more.
+   */
+  long nextToDrop(long index) throws IOException {
+    List<Segment> old = endingBefore(index);
+    int files = Math.min(old.size(), Math.max(DROPPED_FILES, old.size() / DROPPED_FILES));
+    return files == 0 ? -1 : old.get(files - 1).last;
+  }
+
+  private List<Segment> endingBefore(long index) throws IOException {
+    return segments().stream().takeWhile(one -> 0 <= one.last && one.last < index).toList();
   }
 
   /** Returns the files of the log, oldest first. */

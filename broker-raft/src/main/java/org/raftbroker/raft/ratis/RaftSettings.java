@@ -79,14 +79,11 @@ final class RaftSettings {
     Log.setAppendEntriesComposeEnabled(properties, false);
     Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.valueOf(SNAPSHOT_CHUNK_BYTES));
     Log.setQueueByteLimit(properties, SizeInBytes.valueOf(2L * bufferBytes));
-    Log.setPurgeUptoSnapshotIndex(
-        properties, true); // else one dead follower would keep the log for ever
-    Log.setPurgePreservationLogNum(properties, config.keepEntries());
-    Log.setPurgeGap(properties, 64);
+    Log.setPurgeGap(properties, 1);
 
-    // ShardMaintenance decides when to take a snapshot; Ratis counts entries, whatever their size.
+    // ShardMaintenance takes snapshots and drops the log; Ratis would stop applying and writing
+    // meanwhile.
     Snapshot.setAutoTriggerEnabled(properties, false);
-    Snapshot.setCreationGap(properties, 1);
 
     Read.setOption(properties, Read.Option.LINEARIZABLE);
     // With a lease, a leader answers reads without asking the others. For a moment after an
@@ -152,9 +149,6 @@ final class RaftSettings {
         RaftServerConfigKeys.STORAGE_DIR_KEY + " is a temporary directory",
         RaftServerConfigKeys.storageDir(properties)
             .equals(RaftServerConfigKeys.STORAGE_DIR_DEFAULT));
-    unsafe.put(
-        Log.PURGE_UPTO_SNAPSHOT_INDEX_KEY + " lets the log grow without bound",
-        !Log.purgeUptoSnapshotIndex(properties));
     unsafe.put(
         Read.OPTION_KEY + " allows stale reads",
         Read.option(properties) != Read.Option.LINEARIZABLE);

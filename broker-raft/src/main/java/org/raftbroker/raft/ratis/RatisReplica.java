@@ -405,33 +405,37 @@ final class RatisReplica implements ReplicatedShard.Replica {
       return;
     }
     try {
-      machine.prepareSnapshot();
+      machine.snapshot();
+      machine.droppableIndex = Math.min(machine.snapshotIndex(), appliedIndex() - keepEntries);
     } catch (IOException | StoreException e) {
-      snapshotFailed(e);
-      return;
+      logger
+          .atWarn()
+          .setCause(e)
+          .addKeyValue("shard", number)
+          .log("snapshot failed; the log grows until one succeeds");
+      if (e instanceof StoreException failure && failure.isDamage()) {
+        damaged(failure);
+      }
     }
-    long before = machine.snapshotIndex();
-    var unused =
-        group
-            .takeSnapshot()
-            .whenComplete(
-                (reply, failure) -> {
-                  boolean isTaken = failure == null && reply.isSuccess();
-                  // If two requests overlap, Ratis may answer only one.
-                  if (!isTaken && machine.snapshotIndex() == before) {
-                    snapshotFailed(failure != null ? failure : reply.getException());
-                  }
-                });
   }
 
-  private void snapshotFailed(Throwable cause) {
-    logger
-        .atWarn()
-        .setCause(cause)
-        .addKeyValue("shard", number)
-        .log("snapshot failed; the log grows until one succeeds");
-    if (cause instanceof StoreException failure && failure.isDamage()) {
-      damaged(failure);
+  /** Drops a part of the log before the snapshot. Only for the thread that takes snapshots. */
+  void dropSomeLog() throws IOException {
+    ShardStateMachine machine = stateMachine;
+    RaftServer.Division division = group.running();
+    if (machine == null
+        || division == null
+        || machine.droppableIndex < 0
+        || machine != division.getStateMachine()) {
+      return;
+    }
+    long index =
+        new LogFiles(logDirectory())
+            .nextToDrop(Math.min(machine.droppableIndex, machine.snapshotIndex()));
+    if (index < 0) {
+      machine.droppableIndex = index;
+    } else {
+      var unused = division.getRaftLog().purge(index); // Ratis logs a failure
     }
   }
 

@@ -23,7 +23,6 @@ import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
@@ -42,8 +41,6 @@ final class ShardGroup {
 
   /** Longer than an election takes with the default timeout. */
   private static final long ELECTION_MILLIS = 5_000;
-
-  private static final long SNAPSHOT_MILLIS = 60_000;
 
   /** Longer than a pause of a JVM, shorter than a user waits. */
   private static final long IN_TOUCH_MILLIS = 5_000;
@@ -180,12 +177,6 @@ final class ShardGroup {
       throw new CompletionException(reply.getException());
     }
     return reply.getMessage();
-  }
-
-  CompletableFuture<RaftClientReply> takeSnapshot() {
-    return server.snapshotManagementAsync(
-        SnapshotManagementRequest.newCreate(
-            clientId, server.getId(), id, nextCall(), SNAPSHOT_MILLIS, 1));
   }
 
   /**

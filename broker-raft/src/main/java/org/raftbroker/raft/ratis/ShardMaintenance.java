@@ -103,7 +103,7 @@ final class ShardMaintenance implements AutoCloseable {
 
   void start() {
     repeat(thread, this::maintain);
-    repeat(snapshots, this::snapshotIfDue);
+    repeat(snapshots, this::limitLog);
   }
 
   private void repeat(ScheduledExecutorService executor, Work work) {
@@ -144,13 +144,14 @@ final class ShardMaintenance implements AutoCloseable {
     askForLeadership(shard, replica);
   }
 
-  private void snapshotIfDue(int shard) {
+  private void limitLog(int shard) throws IOException {
     replicas
         .get(shard)
         .snapshotIfDue(
             config.snapshotEveryBytes(),
             RaftSettings.snapshotEveryEntries(config, shards.size()),
             config.keepEntries());
+    replicas.get(shard).dropSomeLog();
   }
 
   private void expire(int shard) throws InterruptedException, ExecutionException, TimeoutException {

@@ -43,8 +43,8 @@ import org.slf4j.LoggerFactory;
  * writes, notifies. Any failure takes the replica out of service, because it could serve wrong data
  * afterwards.
  *
- * <p>Entries are applied on one thread, Ratis' updater for the group, which also publishes and
- * loads snapshots. Another thread prepares them, because that takes longer the larger the store is.
+ * <p>Entries are applied on one thread, Ratis' updater for the group, which also loads snapshots.
+ * Another thread takes them, because that takes longer the larger the store is.
  */
 final class ShardStateMachine extends BaseStateMachine {
   private static final Logger log = LoggerFactory.getLogger(ShardStateMachine.class);
@@ -61,14 +61,14 @@ final class ShardStateMachine extends BaseStateMachine {
   final AtomicLong bytesSinceSnapshot = new AtomicLong();
   final AtomicLong entriesSinceSnapshot = new AtomicLong();
 
+  /** Up to which entry the log may be dropped. Only touched by the thread that takes snapshots. */
+  long droppableIndex = RaftLog.INVALID_LOG_INDEX;
+
   /** How many followers are being sent a snapshot, including the time to read it before. */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
   /** Held while a snapshot is made, so that neither the store nor the directory is replaced. */
   private final Object snapshotLock = new Object();
-
-  // The last entry in the unfinished snapshot, once that is complete. Guarded by snapshotLock.
-  private @Nullable TermIndex prepared;
 
   ShardStateMachine(RatisReplica replica, ApplyListener listener) {
     this.replica = replica;
@@ -97,7 +97,7 @@ final class ShardStateMachine extends BaseStateMachine {
     // Ratis reads all entries since the snapshot, and keeps them in memory until it begins the next
     // file of the log. A new snapshot limits them to those that the store had not written yet.
     if (store.appliedIndex() > snapshotIndex()) {
-      publishSnapshot(checkpoint(store));
+      publishSnapshot(store);
     }
     replica.logFiles.dropIfBehind(snapshotIndex());
     replica.logFiles.shorten(snapshotIndex(), KEPT_AT_START_BYTES);
@@ -290,8 +290,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return snapshot == null ? RaftLog.INVALID_LOG_INDEX : snapshot.getIndex();
   }
 
-  /** Copies the store for {@link #takeSnapshot}. Blocks; entries are applied meanwhile. */
-  void prepareSnapshot() throws IOException {
+  /** Takes a snapshot. Blocks; entries are applied meanwhile. */
+  void snapshot() throws IOException {
     synchronized (snapshotLock) {
       RocksShardStore store = replica.reader.store();
       if (store == null || stopped || getLifeCycleState() != LifeCycle.State.RUNNING) {
@@ -299,36 +299,20 @@ final class ShardStateMachine extends BaseStateMachine {
       }
       entriesSinceSnapshot.set(0);
       bytesSinceSnapshot.set(0);
-      prepared = null;
-      prepared = checkpoint(store);
+      if (store.appliedIndex() > snapshotIndex()) {
+        publishSnapshot(store);
+      }
     }
   }
 
-  private TermIndex checkpoint(RocksShardStore store) throws IOException {
+  private void publishSnapshot(RocksShardStore store) throws IOException {
     Path unfinished = snapshots.makeRoom();
     store.checkpoint(unfinished);
     RocksStores.LastEntry last = replica.stores.lastEntry(unfinished);
-    return TermIndex.valueOf(last.term(), last.index());
-  }
-
-  /** Publishes the prepared snapshot. Ratis then drops the log before the returned index. */
-  @Override
-  public long takeSnapshot() throws IOException {
-    synchronized (snapshotLock) {
-      TermIndex last = prepared;
-      prepared = null;
-      if (last != null && !stopped && last.getIndex() > snapshotIndex()) {
-        publishSnapshot(last);
-      }
-      return snapshotIndex();
-    }
-  }
-
-  private void publishSnapshot(TermIndex last) throws IOException {
-    snapshots.publish(last);
+    snapshots.publish(TermIndex.valueOf(last.term(), last.index()));
     log.atInfo()
         .addKeyValue("shard", replica.number)
-        .addKeyValue("index", last.getIndex())
+        .addKeyValue("index", last.index())
         .log("snapshot taken");
   }
 
@@ -336,7 +320,6 @@ final class ShardStateMachine extends BaseStateMachine {
   @Override
   public void pause() {
     synchronized (snapshotLock) {
-      prepared = null;
       getLifeCycle().transition(LifeCycle.State.PAUSING);
       getLifeCycle().transition(LifeCycle.State.PAUSED);
     }

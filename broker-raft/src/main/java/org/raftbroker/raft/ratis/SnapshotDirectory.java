@@ -190,7 +190,7 @@ final class SnapshotDirectory implements StateMachineStorage {
   @Override
   public void format() {}
 
-  /** Does nothing, because Ratis calls it on the apply thread; see {@link #makeRoom}. */
+  /** Does nothing; see {@link #makeRoom}. */
   @Override
   public void cleanupOldSnapshots(SnapshotRetentionPolicy policy) {}
 

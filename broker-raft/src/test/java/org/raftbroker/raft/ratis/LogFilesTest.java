@@ -163,6 +163,19 @@ final class LogFilesTest {
     assertThat(names()).containsExactly("log_inprogress_30");
   }
 
+  @Test
+  void theLogIsDroppedInStepsThatGrowWithIt() throws IOException {
+    for (int first = 0; first < 600; first += 2) {
+      closed(first, 2);
+    }
+    LogFiles files = new LogFiles(group);
+
+    assertThat(files.nextToDrop(1)).isEqualTo(-1);
+    assertThat(files.nextToDrop(7)).isEqualTo(5);
+    assertThat(files.nextToDrop(100)).isEqualTo(19);
+    assertThat(files.nextToDrop(600)).isEqualTo(59);
+  }
+
   private void closed(long first, int entries) throws IOException {
     Files.write(
         current.resolve("log_" + first + "-" + (first + entries - 1)),

@@ -19,7 +19,6 @@ class RaftSettingsTest {
           RaftServerConfigKeys.Log.UNSAFE_FLUSH_ENABLED_KEY, "true",
           RaftServerConfigKeys.Log.ASYNC_FLUSH_ENABLED_KEY, "true",
           RaftServerConfigKeys.Log.CORRUPTION_POLICY_KEY, "WARN_AND_RETURN",
-          RaftServerConfigKeys.Log.PURGE_UPTO_SNAPSHOT_INDEX_KEY, "false",
           RaftServerConfigKeys.Read.OPTION_KEY, "DEFAULT",
           RaftServerConfigKeys.Read.LEADER_LEASE_ENABLED_KEY, "true",
           RaftServerConfigKeys.LeaderElection.PRE_VOTE_KEY, "false");
