@@ -371,7 +371,8 @@ final class ShardModel {
   /** Compares everything that a replica can return with the prediction. */
   void assertHeldBy(RocksShardStore store, List<Subject> names) {
     assertThat(store.view().lastTimeMillis()).isEqualTo(nowMillis);
-    assertThat(store.subjects()).isEqualTo(subjects.size());
+    assertThat(store.subjects())
+        .isEqualTo(subjects.values().stream().filter(one -> one.exists).count());
     assertThat(store.reader().clusterMap().version()).isEqualTo(mapVersions.size());
     if (!mapVersions.isEmpty()) {
       assertThat(ByteString.copyFrom(store.reader().clusterMap().content()))

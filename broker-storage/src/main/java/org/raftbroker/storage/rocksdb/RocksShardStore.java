@@ -62,6 +62,7 @@ public final class RocksShardStore implements AutoCloseable {
 
   volatile Position position;
   volatile VersionedMap clusterMap;
+  private volatile long subjectCount;
   private boolean failed;
 
   /**
@@ -75,6 +76,8 @@ public final class RocksShardStore implements AutoCloseable {
     this.position = value == null ? Position.START : Position.of(value);
     byte[] map = db.get(Rows.numbers(Rows.CLUSTER_MAP));
     this.clusterMap = map == null ? VersionedMap.NONE : Rows.clusterMap(map);
+    this.subjectCount =
+        position.subjects() == Position.NOT_COUNTED ? countSubjects() : position.subjects();
     loadOrigins();
     loadSettings();
   }
@@ -149,10 +152,14 @@ public final class RocksShardStore implements AutoCloseable {
 
   private void put(Changes changes) throws RocksDBException {
     long lastNumber = position.lastSubjectNumber();
+    long count = subjectCount;
     try (WriteBatch batch = new WriteBatch()) {
       for (Map.Entry<Subject, SubjectState> entry : changes.subjects().entrySet()) {
         SubjectState state = entry.getValue();
         lastNumber = Math.max(lastNumber, state.number());
+        count +=
+            (state.isDeleted() ? 0 : 1)
+                - (existed(entry.getKey(), state, changes.timeMillis()) ? 1 : 0);
         if (state.isForgotten() && !changes.archive().open()) { // else the catalog needs it
           batch.delete(Rows.subjectKey(entry.getKey().name()));
           batch.delete(Rows.numbers(Rows.NAME, state.number()));
@@ -211,14 +218,28 @@ public final class RocksShardStore implements AutoCloseable {
               changes.logIndex(),
               changes.timeMillis(),
               lastNumber,
-              changes.archive());
+              changes.archive(),
+              count);
       batch.put(Rows.numbers(Rows.POSITION), next.value());
       db.write(batch);
       position = next;
+      subjectCount = count;
     } catch (RocksDBException e) {
       failed = true;
       throw e;
     }
+  }
+
+  /** Returns whether a subject existed before its change. Mostly, its new state tells. */
+  private boolean existed(Subject subject, SubjectState changed, long nowMillis) {
+    if (changed.number() > position.lastSubjectNumber()) {
+      return false;
+    }
+    if (!changed.isDeleted() && changed.createdAtMillis() < nowMillis) {
+      return true;
+    }
+    SubjectState before = view.subject(subject);
+    return before != null && !before.isDeleted();
   }
 
   private void dropArchived(WriteBatch batch, List<BacklogRun> archived) throws RocksDBException {
@@ -339,6 +360,12 @@ public final class RocksShardStore implements AutoCloseable {
         });
   }
 
+  private long countSubjects() {
+    long[] count = {0};
+    forEach(Rows.SUBJECT, row -> count[0] += Rows.subjectState(row.value()).isDeleted() ? 0 : 1);
+    return count[0];
+  }
+
   private void loadSettings() {
     forEach(
         Rows.SETTINGS,
@@ -370,9 +397,9 @@ public final class RocksShardStore implements AutoCloseable {
     return db.bytes();
   }
 
-  /** Returns how many subjects the store has. */
+  /** Returns how many subjects exist; deleted ones do not count. */
   public long subjects() {
-    return position.lastSubjectNumber();
+    return subjectCount;
   }
 
   @Override

@@ -31,7 +31,7 @@ import org.raftbroker.storage.VersionedMap;
  * them. In one family with rows that change all the time, each message was written several times.
  *
  * <pre>
- * P                                    position: format, term, log index, log time, last subject number, archive
+ * P                                    position: format, term, log index, log time, last subject number, archive, subjects
  * C                                    cluster map: version, content
  * S subject                            subject state
  * N number                             subject name
@@ -81,12 +81,21 @@ final class Rows {
     return new VersionedMap(in.getLong(), in.slice());
   }
 
+  /**
+   * @param subjects how many exist; {@link #NOT_COUNTED} if an earlier version wrote the row
+   */
   record Position(
-      long term, long logIndex, long timeMillis, long lastSubjectNumber, ArchiveState archive) {
-    static final Position START = new Position(0, -1, 0, 0, ArchiveState.NONE);
+      long term,
+      long logIndex,
+      long timeMillis,
+      long lastSubjectNumber,
+      ArchiveState archive,
+      long subjects) {
+    static final long NOT_COUNTED = -1;
+    static final Position START = new Position(0, -1, 0, 0, ArchiveState.NONE, 0);
 
     byte[] value() {
-      return ByteBuffer.allocate(85)
+      return ByteBuffer.allocate(93)
           .putInt(FORMAT)
           .putLong(term)
           .putLong(logIndex)
@@ -99,6 +108,7 @@ final class Rows {
           .putLong(archive.backlogMessages())
           .putLong(archive.backlogIds())
           .putLong(archive.backlogBytes())
+          .putLong(subjects)
           .array();
     }
 
@@ -123,7 +133,8 @@ final class Rows {
               in.getLong(),
               in.getLong(),
               in.getLong(),
-              in.getLong()));
+              in.getLong()),
+          in.hasRemaining() ? in.getLong() : NOT_COUNTED);
     }
   }
 

@@ -382,7 +382,7 @@ final class RocksShardStoreTest {
   void moreSubjectsThanTheCacheHoldsAreAllKnown() {
     int subjects = 70_000;
     for (int from = 0; from < subjects; from += 1_000) {
-      EntryWriter next = entry(store, from);
+      EntryWriter next = entry(store, 1 + from);
       for (int i = from; i < from + 1_000; i++) {
         next.append(new Subject("s" + i), text("x"));
       }
