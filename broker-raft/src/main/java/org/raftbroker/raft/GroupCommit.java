@@ -13,6 +13,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.OriginState;
@@ -34,6 +35,9 @@ import org.raftbroker.storage.Outcome;
 final class GroupCommit {
   /** Most full submissions in flight. The shard remembers the outcomes of twice as many. */
   private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
+
+  /** Limits the work of one apply: unlike a message, a command may have to search the store. */
+  private static final int MAX_BATCH_COMMANDS = 256;
 
   /** The shard forgets an origin after an hour of silence. This node starts a new one earlier. */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
@@ -206,10 +210,13 @@ final class GroupCommit {
   private Batch takeBatch() {
     List<Request> requests = new ArrayList<>();
     List<NewMessage> messages = new ArrayList<>();
+    List<SingleCommand> commands = new ArrayList<>();
     int bytes = 0;
     for (Request next = queue.peek(); next != null; next = queue.peek()) {
+      boolean isSameKind = (next.command == null) == commands.isEmpty();
       if (!requests.isEmpty()
-          && (next.command != null
+          && (!isSameKind
+              || commands.size() == MAX_BATCH_COMMANDS
               || bytes + next.bytes > config.maxBatchBytes()
               || messages.size() + next.messages.size() > config.maxBatchMessages())) {
         break;
@@ -218,13 +225,17 @@ final class GroupCommit {
       messages.addAll(next.messages);
       bytes += next.bytes;
       if (next.command != null) {
-        break;
+        commands.add(next.command);
       }
     }
     queuedMessages -= messages.size();
     queuedBytes -= bytes;
-    SingleCommand single = requests.get(0).command;
-    Command command = single == null ? new AppendBatch(messages) : single;
+    Command command =
+        switch (commands.size()) {
+          case 0 -> new AppendBatch(messages);
+          case 1 -> commands.get(0);
+          default -> new CommandBatch(commands);
+        };
     return new Batch(new Submission(origin, nextSequence++, command), requests, bytes);
   }
 

@@ -30,6 +30,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -89,6 +90,28 @@ class GroupCommitTest {
       assertRefused(commit.publish(List.of(message("a"))), Reason.NO_QUORUM);
       log.hearAgain();
       assertThat(commit.publish(List.of(message("b"))).get(30, TimeUnit.SECONDS).size()).isOne();
+    }
+  }
+
+  @Test
+  void waitingCommandsShareEntriesAndKeepTheirPlaceAmongMessages() throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      log.goDeaf();
+      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
+      for (int i = 0; i < 2_000; i++) {
+        outcomes.add(
+            i % 500 == 0
+                ? commit.publish(List.of(message("a")))
+                : commit.submit(new ReserveIds(ORDERS, 1)));
+      }
+      log.hearAgain();
+
+      for (int i = 0; i < outcomes.size(); i++) {
+        assertThat(outcomes.get(i).get(30, TimeUnit.SECONDS).id(0)).isEqualTo(i + 1);
+      }
+      assertThat(log.store.appliedIndex()).isLessThan(200);
     }
   }
 

@@ -19,6 +19,7 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.Expire;
@@ -173,6 +174,9 @@ public final class Applier {
   private Outcome apply(Command command) {
     if (command instanceof AppendBatch batch) {
       return append(batch);
+    }
+    if (command instanceof CommandBatch batch) {
+      return Outcome.joined(batch.commands().stream().map(this::apply).toList());
     }
     if (command instanceof ReserveIds reserve) {
       return reserve(reserve);

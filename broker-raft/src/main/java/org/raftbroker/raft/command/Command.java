@@ -48,7 +48,19 @@ public sealed interface Command {
     }
   }
 
-  /** A command that any node submits on its own, and that returns one number. */
+  /** Applies commands one after another, and returns the number of each. */
+  record CommandBatch(List<SingleCommand> commands) implements Command {
+    public CommandBatch {
+      commands = List.copyOf(commands);
+    }
+
+    @Override
+    public int weight() {
+      return OVERHEAD_BYTES + commands.stream().mapToInt(Command::weight).sum();
+    }
+  }
+
+  /** A command that any node submits, and that returns one number. */
   sealed interface SingleCommand extends Command {}
 
   /**

@@ -30,6 +30,7 @@ import org.raftbroker.proto.log.LogSubmissions;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.Expire;
@@ -39,6 +40,7 @@ import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReserveIds;
+import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRun;
@@ -118,6 +120,12 @@ public final class CommandCodec {
       proto
           .getAppendBatchBuilder()
           .addAllMessages(batch.messages().stream().map(CommandCodec::toProto).toList());
+    } else if (command instanceof CommandBatch batch) {
+      proto.setCommandBatch(
+          toProto(
+              batch.commands().stream()
+                  .map(one -> new Submission(Submission.NO_ORIGIN, 0, one))
+                  .toList()));
     } else if (command instanceof ReserveIds reserve) {
       proto.getReserveIdsBuilder().setSubject(reserve.subject().name()).setCount(reserve.count());
     } else if (command instanceof Expire expire) {
@@ -161,6 +169,7 @@ public final class CommandCodec {
   private static Command command(LogSubmission proto, Map<String, Subject> subjects) {
     return switch (proto.getCommandCase()) {
       case APPEND_BATCH -> appendBatch(known(proto.getAppendBatch()), subjects);
+      case COMMAND_BATCH -> commandBatch(known(proto.getCommandBatch()), subjects);
       case RESERVE_IDS -> {
         var reserve = known(proto.getReserveIds());
         yield new ReserveIds(subject(reserve.getSubject(), subjects), reserve.getCount());
@@ -195,6 +204,17 @@ public final class CommandCodec {
       }
       case COMMAND_NOT_SET -> throw ofNewerVersion();
     };
+  }
+
+  private static CommandBatch commandBatch(LogSubmissions proto, Map<String, Subject> subjects) {
+    List<SingleCommand> commands = new ArrayList<>();
+    for (LogSubmission one : proto.getSubmissionsList()) {
+      if (!(command(known(one), subjects) instanceof SingleCommand single)) {
+        throw ofNewerVersion();
+      }
+      commands.add(single);
+    }
+    return new CommandBatch(commands);
   }
 
   private static AppendBatch appendBatch(LogAppendBatch proto, Map<String, Subject> subjects) {

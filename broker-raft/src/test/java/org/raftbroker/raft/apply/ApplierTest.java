@@ -29,6 +29,7 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.Expire;
@@ -82,6 +83,7 @@ final class ApplierTest {
     List<Command> oneOfEach =
         List.of(
             append(message(ORDERS, "a")),
+            new CommandBatch(List.of(new ReserveIds(ORDERS, 2), new DeleteSubject(ORDERS))),
             new ReserveIds(ORDERS, 1),
             new CreateSubject(ORDERS, SettingsChange.NONE),
             new UpdateSubject(ORDERS, new SettingsChange(1, 2, 3L, 4, 5L)),
