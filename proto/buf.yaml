@@ -28,8 +28,9 @@ lint:
     # expirationSeconds and newIdx are older than this rule, and clients use these names in JSON.
     FIELD_LOWER_SNAKE_CASE:
       - src/main/proto/broker.proto
-    # This file contains only an import.
+    # These imports only put the types of error details into the compiled contract.
     IMPORT_NO_PUBLIC:
+      - src/main/proto/peer.proto
       - src/main/proto/refusal.proto
     # In formats that only nodes read, zero is a normal value: an active member, an applied submission.
     ENUM_ZERO_VALUE_SUFFIX:
