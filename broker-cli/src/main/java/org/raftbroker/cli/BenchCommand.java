@@ -1,5 +1,6 @@
 package org.raftbroker.cli;
 
+import java.util.List;
 import org.raftbroker.bench.BenchResult;
 import org.raftbroker.bench.PublishMode;
 import org.raftbroker.bench.Workloads;
@@ -20,6 +21,12 @@ import picocli.CommandLine.ParentCommand;
 final class BenchCommand {
   @ParentCommand Brokerctl parent;
 
+  static final class Modes extends Choice<PublishMode> {
+    Modes() {
+      super(List.of(PublishMode.values()));
+    }
+  }
+
   @Command(description = "Publishes as fast as the nodes acknowledge.")
   int publish(
       @Mixin BenchOptions options,
@@ -32,6 +39,7 @@ final class BenchCommand {
       @Option(
               names = "--mode",
               paramLabel = "stream|unary",
+              completionCandidates = Modes.class,
               defaultValue = "stream",
               description =
                   "Use the client's publisher, or one call for each message. Default: stream.")

@@ -10,8 +10,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Level;
 import java.util.logging.Logger;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.bench.BenchException;
+import org.raftbroker.bench.PublishMode;
 import org.raftbroker.proto.MessageResponse;
 import picocli.AutoComplete;
 import picocli.CommandLine;
@@ -74,6 +76,7 @@ public final class Brokerctl {
       names = "--output",
       scope = ScopeType.INHERIT,
       paramLabel = "text|json",
+      completionCandidates = Output.Names.class,
       defaultValue = "text",
       description = "How to write results; json is one value a line. Default: text.")
   Output output;
@@ -112,7 +115,7 @@ public final class Brokerctl {
   /** Runs one command in this process and returns its exit code. */
   static int run(Terminal terminal, String... args) {
     Brokerctl brokerctl = new Brokerctl(terminal);
-    int exitCode = commandLine(brokerctl).execute(args);
+    int exitCode = commandLine(brokerctl).execute(withHelpAsOption(args));
     if (brokerctl.servers != null) {
       brokerctl.servers.close();
     }
@@ -120,10 +123,18 @@ public final class Brokerctl {
     return exitCode;
   }
 
+  /** Turns {@code help subjects list} into {@code subjects list --help}, and nothing into help. */
+  private static String[] withHelpAsOption(String... args) {
+    return args.length == 0 || args[0].equals("help")
+        ? Stream.concat(Stream.of(args).skip(1), Stream.of("--help")).toArray(String[]::new)
+        : args;
+  }
+
   static CommandLine commandLine(Brokerctl root) {
     CommandLine commandLine = new CommandLine(root);
     commandLine.registerConverter(Duration.class, new DurationConverter());
-    commandLine.setCaseInsensitiveEnumValuesAllowed(true);
+    commandLine.registerConverter(Output.class, new Output.Names());
+    commandLine.registerConverter(PublishMode.class, new BenchCommand.Modes());
     commandLine.setOut(new PrintWriter(root.terminal.out(), true, StandardCharsets.UTF_8));
     commandLine.setErr(new PrintWriter(root.terminal.err(), true, StandardCharsets.UTF_8));
     commandLine.setParameterExceptionHandler((e, args) -> usage(root.terminal, e));
@@ -175,9 +186,18 @@ public final class Brokerctl {
     terminal.note(
         "%s\ntry '%s --help'"
             .formatted(
-                Failure.usage(e.getMessage() + didYouMean(e)).line(),
+                Failure.usage(plain(String.valueOf(e.getMessage())) + didYouMean(e)).line(),
                 e.getCommandLine().getCommandSpec().qualifiedName()));
     return ExitCode.USAGE;
+  }
+
+  /** Removes the names of Java's types and the parser's positions from its message. */
+  private static String plain(String message) {
+    return message
+        .replaceFirst("positional parameter at index \\S+ \\((\\w+)\\)", "$1")
+        .replaceFirst("^Unmatched (arguments?) \\w+ index \\d+", "Unknown $1")
+        .replaceFirst("is not (an int|a long)$", "is not a whole number, or too large")
+        .replaceFirst("is not a double$", "is not a number");
   }
 
   private static String didYouMean(ParameterException e) {

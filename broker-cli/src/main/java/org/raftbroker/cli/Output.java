@@ -1,7 +1,15 @@
 package org.raftbroker.cli;
 
+import java.util.List;
+
 /** The format of results. */
 enum Output {
   TEXT,
-  JSON
+  JSON;
+
+  static final class Names extends Choice<Output> {
+    Names() {
+      super(List.of(values()));
+    }
+  }
 }

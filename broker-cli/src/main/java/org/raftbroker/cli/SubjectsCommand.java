@@ -1,11 +1,14 @@
 package org.raftbroker.cli;
 
 import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.Repeatable;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
+import org.raftbroker.proto.admin.DeleteSubjectResponse;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
@@ -29,6 +32,8 @@ import picocli.CommandLine.ParentCommand;
 final class SubjectsCommand {
   /** The most subjects that a node returns at a time. */
   private static final int MAX_PAGE_SIZE = 1000;
+
+  private static final int DELETIONS_AT_A_TIME = 200;
 
   @ParentCommand Brokerctl parent;
 
@@ -104,16 +109,16 @@ final class SubjectsCommand {
       @Option(
               names = "--limit",
               paramLabel = "N",
-              defaultValue = "0",
+              defaultValue = "" + Long.MAX_VALUE,
               description = "Only the first N. Default: all.")
           long limit)
       throws InterruptedException {
-    if (limit < 0) {
+    if (limit < 1) {
       throw Failure.usage("--limit " + limit + ", at least 1 is needed");
     }
     TextTable table = SubjectReport.table();
     ListSubjectsRequest.Builder request = ListSubjectsRequest.newBuilder().setPrefix(prefix);
-    long left = limit == 0 ? Long.MAX_VALUE : limit;
+    long left = limit;
     Servers servers = parent.servers();
     // Print each page at once, because all subjects together may not fit into memory.
     do {
@@ -189,21 +194,85 @@ final class SubjectsCommand {
             + " Asks for the subject's name first."
       })
   void delete(
-      @Parameters(paramLabel = "SUBJECT", description = "The subject to remove.") String subject,
+      @Parameters(paramLabel = "SUBJECT", arity = "0..1", description = "The subject to remove.")
+          @Nullable String subject,
+      @Option(
+              names = "--prefix",
+              paramLabel = "TEXT",
+              description = "Remove all subjects whose name begins with TEXT.")
+          @Nullable String prefix,
       @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
-    boolean ask = confirmation.needed(parent.terminal);
-    DeleteSubjectRequest request = DeleteSubjectRequest.newBuilder().setSubject(subject).build();
-    if (ask) {
-      confirm(confirmation, subject, subject + ", its messages and its settings");
+    if (subject != null && prefix == null) {
+      if (confirmation.needed(parent.terminal)) {
+        confirm(confirmation, subject, subject + ", its messages and its settings");
+      }
+      printDeleted(subject, Servers.answer(startDeletion(subject)).getNextId());
+    } else if (subject == null && prefix != null) {
+      deleteAll(prefix, confirmation);
+    } else {
+      throw Failure.usage("give either SUBJECT or --prefix");
     }
+  }
+
+  private void deleteAll(String prefix, Confirmation confirmation)
+      throws InterruptedException, IOException {
+    // A script with an unset variable must not delete everything.
+    if (prefix.isEmpty()) {
+      throw Failure.usage("--prefix is empty, which would remove all subjects");
+    }
+    if (confirmation.needed(parent.terminal)) {
+      confirmation.ask(
+          parent.terminal,
+          "prefix",
+          prefix,
+          "this removes all subjects that begin with " + prefix + " and their messages for good");
+    }
+    ListSubjectsRequest.Builder request =
+        ListSubjectsRequest.newBuilder().setPrefix(prefix).setPageSize(DELETIONS_AT_A_TIME);
+    boolean found = false;
+    do {
+      ListSubjectsResponse page =
+          parent.servers().ask(AdminGrpc.getListSubjectsMethod(), request.build());
+      deleteTogether(page.getSubjectsList().stream().map(SubjectDescription::getSubject).toList());
+      found |= page.getSubjectsCount() > 0;
+      request.setPageToken(page.getNextPageToken());
+    } while (!request.getPageToken().isEmpty());
+    if (!found) {
+      parent.terminal.note("no subject begins with " + prefix);
+    }
+  }
+
+  /** Prints every deletion that succeeds before it reports a failure. */
+  private void deleteTogether(List<String> subjects) throws InterruptedException {
+    List<CompletableFuture<DeleteSubjectResponse>> calls =
+        subjects.stream().map(this::startDeletion).toList();
+    Failure failed = null;
+    for (int i = 0; i < calls.size(); i++) {
+      try {
+        printDeleted(subjects.get(i), Servers.answer(calls.get(i)).getNextId());
+      } catch (Failure e) {
+        if (e.exitCode() != ExitCode.NOT_FOUND) { // else another client has deleted it
+          failed = e;
+        }
+      }
+    }
+    parent.terminal.flush();
+    if (failed != null) {
+      throw failed;
+    }
+  }
+
+  private CompletableFuture<DeleteSubjectResponse> startDeletion(String subject) {
+    DeleteSubjectRequest request = DeleteSubjectRequest.newBuilder().setSubject(subject).build();
     // A repeat could delete messages that were published after the first call succeeded.
-    Servers servers = parent.servers();
-    long nextId =
-        servers
-            .change(
-                AdminGrpc.getDeleteSubjectMethod(), request, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED)
-            .getNextId();
+    return parent
+        .servers()
+        .client()
+        .call(AdminGrpc.getDeleteSubjectMethod(), request, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
+  }
+
+  private void printDeleted(String subject, long nextId) {
     parent.print(
         "deleted " + subject + ": a message published on it later gets id " + nextId,
         Json.object("subject", subject, "nextId", nextId));

@@ -40,9 +40,8 @@ final class SubscribeCommand implements Callable<Integer> {
   @Option(
       names = "--count",
       paramLabel = "N",
-      defaultValue = "0",
       description = "End after N messages. Default: never.")
-  long count;
+  long count = Long.MAX_VALUE;
 
   @Option(
       names = "--progress",
@@ -74,6 +73,9 @@ final class SubscribeCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
+    if (count < 1) {
+      throw Failure.usage("--count " + count + ", at least 1 is needed");
+    }
     Terminal terminal = parent.terminal;
     SubscriptionOptions options =
         SubscriptionOptions.of(subject)
@@ -85,7 +87,7 @@ final class SubscribeCommand implements Callable<Integer> {
             .listenedToBy(new Notes());
     try (Subscription subscription = parent.servers().client().subscribe(options)) {
       long printed = 0;
-      while (count == 0 || printed < count) {
+      while (printed < count) {
         // No message is waiting, so flush the output instead of delaying it until the next one.
         if (!subscription.ready() && !terminal.flush()) {
           return ExitCode.OK;

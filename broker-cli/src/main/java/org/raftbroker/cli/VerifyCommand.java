@@ -12,6 +12,8 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
@@ -64,6 +66,9 @@ final class VerifyCommand implements Callable<Integer> {
       while (true) {
         MessageResponse frame = stream.take();
         if (frame.hasProgress()) {
+          if (chain.lastId() == 0) {
+            requireSubject(servers);
+          }
           return new Verdict(server, chain, null);
         }
         if (frame.getId() == 0) {
@@ -77,6 +82,14 @@ final class VerifyCommand implements Callable<Integer> {
     } catch (StatusRuntimeException e) {
       throw Failure.of(BrokerClientException.of(e, server));
     }
+  }
+
+  /** Fails if the subject does not exist: a misspelled name must not look verified. */
+  private void requireSubject(Servers servers) throws InterruptedException {
+    var unused =
+        servers.ask(
+            AdminGrpc.getDescribeSubjectMethod(),
+            DescribeSubjectRequest.newBuilder().setSubject(subject).build());
   }
 
   private boolean gone(Servers servers, String server, long id) {

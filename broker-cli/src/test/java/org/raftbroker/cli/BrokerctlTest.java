@@ -436,7 +436,9 @@ class BrokerctlTest {
     assertThat(bash.waitFor(30, TimeUnit.SECONDS)).isTrue();
     assertThat(bash.exitValue()).isZero();
     assertThat(Files.readString(script))
-        .contains("publish", "--from", "fanout", "describe", "--max-age", "--up-to");
+        .contains(
+            "publish", "--from", "fanout", "describe", "--max-age", "--up-to", "json", "unary")
+        .doesNotContain("JSON", "UNARY");
   }
 
   @ParameterizedTest
@@ -497,7 +499,23 @@ class BrokerctlTest {
     assertThat(run.err()).startsWith("error: USAGE ").contains("try 'brokerctl fetch --help'");
     assertThat(Ctl.run("--server", "nowhere", "fetch", "a", "1").err())
         .startsWith("error: USAGE 'nowhere' is not HOST:PORT");
-    assertThat(Ctl.run().exitCode()).isEqualTo(ExitCode.USAGE);
+  }
+
+  @Test
+  void helpIsAlsoACommandAndTheAnswerToNoArguments() {
+    assertThat(Ctl.run()).isEqualTo(Ctl.run("--help"));
+    assertThat(Ctl.run("help", "subjects", "list"))
+        .isEqualTo(Ctl.run("subjects", "list", "--help"));
+  }
+
+  @Test
+  void wrongValuesAreReportedInTheWordsOfTheHelp() {
+    assertThat(ctl("fetch", "orders", "first").err())
+        .contains("for ID: 'first' is not a whole number");
+    assertThat(ctl("fetch", "orders", "1", "2").err()).contains("Unknown argument: '2'");
+    assertThat(ctl("cluster", "--output", "xml").err()).contains("'xml' is not text or json");
+    assertThat(ctl("subscribe", "orders", "--count", "0").err()).contains("at least 1");
+    assertThat(ctl("subjects", "list", "--limit", "0").err()).contains("at least 1");
   }
 
   @Test

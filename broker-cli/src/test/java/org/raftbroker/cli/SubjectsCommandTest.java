@@ -135,7 +135,7 @@ class SubjectsCommandTest {
         "--default-expiration, 25000d, '25000d' is longer than the longest, 24855d;",
         "--max-bytes, 10GB, '10GB' is not a size such as",
         "--max-body, 2GiB, --max-body 2GiB is above 2147483647 bytes; write a smaller size",
-        "--max-messages, many, 'many' is not a long"
+        "--max-messages, many, 'many' is not a whole number"
       })
   void wrongSettingIsWrongUsage(String option, String value, String message) {
     Ctl run = ctl("subjects", "create", "orders", option, value);
@@ -403,6 +403,29 @@ class SubjectsCommandTest {
     assertThat(ctl("publish", "orders", "again").out()).isEqualTo("4\n");
     assertThat(ctl("subjects", "delete", "orders", "--yes", "--output", "json").out())
         .isEqualTo("{\"subject\":\"orders\",\"nextId\":5}\n");
+  }
+
+  @Test
+  void deleteWithAPrefixRemovesAllItsSubjectsAndNoOther() {
+    publish("orders", 1);
+    for (int i = 0; i < 450; i++) {
+      publish("orders." + i, 1);
+    }
+
+    Ctl run = atTerminal("orders.\n", "subjects", "delete", "--prefix", "orders.");
+
+    assertThat(run.exitCode()).isZero();
+    assertThat(run.lines()).hasSize(450);
+    assertThat(ctl("subjects", "list", "--output", "json").lines()).hasSize(1);
+    assertThat(describe("orders").getMessages()).isOne();
+  }
+
+  @Test
+  void deleteRefusesAnUnclearOrUnconfirmedPrefix() {
+    assertThat(ctl("subjects", "delete", "--prefix", "", "--yes").err()).contains("is empty");
+    assertThat(ctl("subjects", "delete", "a", "--prefix", "b", "--yes").err()).contains("either");
+    assertThat(ctl("subjects", "delete", "--prefix", "b").err()).contains("add --yes");
+    assertThat(broker.calls()).isZero();
   }
 
   @Test

@@ -45,7 +45,17 @@ class VerifyCommandTest {
   }
 
   @Test
+  void unknownSubjectIsReported() {
+    Ctl run = verify();
+
+    assertThat(run.exitCode()).isEqualTo(ExitCode.NOT_FOUND);
+    assertThat(run.out()).isEmpty();
+  }
+
+  @Test
   void emptySubjectIsVerified() {
+    Ctl.run("--server", broker.address(), "subjects", "create", "orders");
+
     assertThat(verify().out()).endsWith(": verified; no messages\n");
   }
 
