@@ -1,4 +1,4 @@
-module raftbroker.org/clients/go
+module raftbroker.org/raftbroker
 
 go 1.26.0
 

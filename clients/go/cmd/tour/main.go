@@ -12,7 +12,7 @@ import (
 	"os/signal"
 	"strings"
 
-	"raftbroker.org/clients/go/raftbroker"
+	"raftbroker.org/raftbroker"
 )
 
 const usage = `Usage: tour [--servers HOST:PORT,...] SUBJECT <LINES

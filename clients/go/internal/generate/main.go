@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	module  = "raftbroker.org/clients/go"
-	sources = "../../../proto/src/main/proto"
+	module  = "raftbroker.org/raftbroker"
+	sources = "../../proto/src/main/proto"
 	source  = "broker.proto"
 )
 
@@ -96,7 +96,7 @@ func generate(plugin string, files []*descriptorpb.FileDescriptorProto) error {
 		return fmt.Errorf("%s", response.GetError())
 	}
 	for _, file := range response.GetFile() {
-		path := filepath.Join("..", file.GetName())
+		path := file.GetName()
 		if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 			return err
 		}

@@ -18,8 +18,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /**
- * The clients in other languages, generated and built from the current contract, and grpcurl. They
- * use real nodes, which are killed during the test.
+ * The clients in other languages, installed from their packages into empty projects, and grpcurl.
+ * They use real nodes, which are killed during the test.
  */
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1)
@@ -83,6 +83,18 @@ class ClientsTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"go", "python", "node"})
+  void theProgramInItsReadmeRunsAsWritten(String language, LocalCluster cluster)
+      throws InterruptedException {
+    ClientProgram.build(language);
+
+    try (ClientProgram hello = ClientProgram.start(language + "-hello", address(cluster, 1))) {
+      assertThat(hello.awaitEnd(BOUND)).as("exit code; it said: %s", hello.complaints()).isZero();
+      assertThat(String.join(" ", hello.printed())).matches("published (\\d+) received \\1 hello");
+    }
+  }
+
   @Test
   void grpcurlNeedsNoFileBecauseNodesAnswerReflection(LocalCluster cluster)
       throws InterruptedException {
@@ -104,7 +116,8 @@ class ClientsTest {
     try (ClientProgram refused =
         ClientProgram.start("grpcurl", "-plaintext", "-d", "{}", node, "broker.Broker/Publish")) {
       assertThat(refused.awaitEnd(BOUND)).isNotZero();
-      assertThat(refused.complaints()).contains("Code: InvalidArgument", "subject is empty");
+      assertThat(refused.complaints())
+          .contains("Code: InvalidArgument", "subject is empty", "\"reason\": \"SUBJECT_INVALID\"");
     }
   }
 

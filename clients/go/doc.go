@@ -5,4 +5,4 @@
 // do not need this package.
 package raftbroker
 
-//go:generate go run ../internal/generate
+//go:generate go run ./internal/generate

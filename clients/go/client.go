@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
-	"raftbroker.org/clients/go/contract"
+	"raftbroker.org/raftbroker/contract"
 )
 
 const (

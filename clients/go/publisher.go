@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"raftbroker.org/clients/go/contract"
+	"raftbroker.org/raftbroker/contract"
 )
 
 const (

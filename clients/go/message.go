@@ -3,7 +3,7 @@ package raftbroker
 import (
 	"time"
 
-	"raftbroker.org/clients/go/contract"
+	"raftbroker.org/raftbroker/contract"
 )
 
 // Message is one message of a subject.

@@ -1,7 +1,7 @@
 import { EventEmitter, once } from "node:events";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
-import { BrokerError, Client } from "./index.js";
+import { BrokerError, Client } from "raftbroker";
 
 const USAGE = `Usage: tour [--servers HOST:PORT,...] SUBJECT <LINES
 

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
-	"raftbroker.org/clients/go/contract"
+	"raftbroker.org/raftbroker/contract"
 )
 
 // nodes are the nodes that a client knows. All calls use one node until it fails, then the next one. Only publishes go to the
