@@ -229,8 +229,11 @@ class ReplicaMovesTest {
 
       cluster.start("n3");
 
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> Files.notExists(mark));
-      assertThat(cluster.node("n3").ratis.shards().of(ORDERS).headHere(ORDERS)).isEqualTo(20);
+      // The mark is removed first. Until the replica serves, its head is 0.
+      var shard = cluster.node("n3").ratis.shards().of(ORDERS);
+      await().atMost(ThreeReplicas.PATIENCE).until(shard::servesHere);
+      assertThat(shard.headHere(ORDERS)).isEqualTo(20);
+      assertThat(mark).doesNotExist();
     }
   }
 
