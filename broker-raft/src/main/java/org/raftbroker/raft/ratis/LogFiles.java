@@ -136,8 +136,8 @@ final class LogFiles {
 
   /**
    * Returns up to which entry to drop the log now; -1 if no file ends before {@code index}. The log
-   * writes nothing while it deletes files, and a hundred of them took a second. So a step has only
-   * ten files, or a tenth of them if that is more.
+   * writes nothing while it deletes files. So a step has only ten files, or a tenth of them if that
+   * is more.
    */
   long nextToDrop(long index) throws IOException {
     List<Segment> old = endingBefore(index);
