@@ -154,7 +154,7 @@ func TestPowerCanFailDuringAnFsync(t *testing.T) {
 	expect(t, outcomes(func(d *disk) string {
 		f := d.file(t, "f")
 		d.fsync(f, false)
-		d.set(&trap{path: regexp.MustCompile("^/f$"), left: 2})
+		d.trap = &trap{path: regexp.MustCompile("^/f$"), left: 2}
 		d.write(f, bytes.Repeat([]byte("a"), pageSize), 0)
 		d.fsync(f, false)
 		d.write(f, bytes.Repeat([]byte("b"), 2*pageSize), 0)

@@ -9,8 +9,8 @@
 //	trap N PATTERN   the power fails during the Nth fsync from now on of a path that matches a regular expression
 //	restore          mounts the disk again; kill the processes that used it first
 //
-// Standard output has a line "mounted" after each mount and a line "off" after each power failure; standard error lists what was
-// lost. At the end of its input the program unmounts the disk and ends.
+// Standard output has a line "mounted" after each mount, "armed" after each trap and "off" after each power failure; standard error
+// lists what was lost. At the end of its input the program unmounts the disk and ends.
 package main
 
 import (
@@ -56,7 +56,7 @@ func run(arguments []string) error {
 			if err != nil {
 				return err
 			}
-			d.set(t)
+			d.arm(t)
 		case "restore":
 			if err := m.end(); err != nil {
 				return err
@@ -81,6 +81,14 @@ func parseTrap(text string) (*trap, error) {
 	}
 	path, err := regexp.Compile(pattern)
 	return &trap{path: path, left: n}, err
+}
+
+// arm sets a trap and prints that it is set. It holds the lock, so that no fsync comes between the two.
+func (d *disk) arm(t *trap) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.trap = t
+	fmt.Println("armed")
 }
 
 // report prints that the disk is mounted and, when the power has failed, that it is off.

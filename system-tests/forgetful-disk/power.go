@@ -21,12 +21,6 @@ func (d *disk) cut() {
 	}
 }
 
-func (d *disk) set(t *trap) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.trap = t
-}
-
 func (d *disk) losses() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -125,6 +125,7 @@ public final class ForgetfulDisk implements AutoCloseable {
    */
   public void cutPowerDuringFsync(int count, String paths) {
     send("trap " + count + " " + paths);
+    require("armed");
   }
 
   /**
