@@ -278,7 +278,6 @@ final class ArchitectureTest {
       mayKnow(
           "server.console",
           ours("server.http"),
-          ours("server.metrics"),
           ours("server.membership"),
           ours("server.transport"),
           PUBLIC_CONTRACT,

@@ -176,7 +176,8 @@ public final class BrokerNode {
             ratis.shards(),
             new ClusterAdmin(map, controlPlane.editor()),
             delivery,
-            () -> readiness().ready());
+            () -> readiness().ready(),
+            metrics::activity);
     grpc =
         new GrpcServer(
             config.listen().grpc(),
@@ -229,7 +230,7 @@ public final class BrokerNode {
         config.listen().http(),
         HttpLimits.DEFAULT.responseTimeout(),
         new OwnNode(config.listen().grpc(), config.limits().maxTransportBytes(), loops),
-        metrics::activity);
+        peers::ask);
   }
 
   private static RatisNode.Settings raftSettings(NodeConfig config, Member self, ClusterKey key) {

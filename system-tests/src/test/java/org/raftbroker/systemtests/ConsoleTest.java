@@ -25,6 +25,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishBatchResponse;
@@ -119,10 +120,10 @@ class ConsoleTest {
         "every shard's leader",
         () -> rows("Shards", 2).stream().allMatch(n -> n.matches("n[123]")));
     await(
-        "publishes are in the chart",
+        "publishes at another node are in the chart",
         () -> {
           for (int i = 0; i < 5; i++) {
-            assertThat(cluster.client(1).publish("orders.charted", "x")).isPositive();
+            assertThat(cluster.client(3).publish("orders.charted", "x")).isPositive();
           }
           return browser.text(".tile:nth-child(3) dd").matches("[1-9].*/s")
               && label(".chart:nth-child(1) .plot").matches(".*published [1-9].*")
@@ -133,6 +134,7 @@ class ConsoleTest {
     assertThat(rows("Shards", 4)).containsOnly("leader", "follower");
     assertThat(browser.script("return document.querySelectorAll('.plot path').length").number())
         .isEqualTo(8);
+    assertThat(rows("Nodes", 3)).allMatch(leads -> leads.matches("[0-3] shards?"));
     screenshot("overview");
     browser.scheme("dark");
     screenshot("overview-dark");
@@ -178,14 +180,20 @@ class ConsoleTest {
   void whatIsPublishedInTheFormIsWatchedAndFetched() {
     open(1, "/subject/console.live");
     await("the subject is new", () -> text().contains("does not exist yet"));
-    browser.click(".watch .primary");
     await("it is watched", () -> browser.text(".watch .hint").contains("Watching from id 1"));
 
     browser.type("#body", "{\"html\": \"<img src=x onerror=alert(1)>\"}");
     browser.type("#headers", "content-type: application/json");
+    browser.type("#expires", "5m");
     browser.click("#publish .primary");
     await("it is published", () -> browser.text("#publish .result").equals("published as id 1"));
     await("it is seen", () -> watched(1).contains("<img src=x onerror=alert(1)>"));
+    MessageResponse typed =
+        cluster
+            .client(1)
+            .broker(BOUND)
+            .fetch(FetchRequest.newBuilder().setSubject("console.live").setId(1).build());
+    assertThat(typed.getExpiresAtMillis() - typed.getPublishedAtMillis()).isEqualTo(300_000);
 
     // A second message from another node, which is not text.
     PublishRequest bytes =
@@ -218,6 +226,19 @@ class ConsoleTest {
   }
 
   @Test
+  void aSubjectOpensWithItsLastFiftyMessages() {
+    for (int i = 1; i <= 60; i++) {
+      assertThat(cluster.client(1).publish("console.last", "message " + i)).isEqualTo(i);
+    }
+
+    open(1, "/subject/console.last");
+
+    await("the last one", () -> watched(60).contains("message 60"));
+    assertThat(watched(11)).contains("message 11");
+    assertThat(watched(10)).isEmpty();
+  }
+
+  @Test
   void subjectsAreSearchedAndPaged() {
     open(1, "/subjects?prefix=orders.");
     await(
@@ -239,7 +260,7 @@ class ConsoleTest {
   }
 
   @Test
-  void aSlowSubscriptionIsShown() {
+  void aSlowSubscriptionAtAnotherNodeIsShown() {
     PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
     for (int i = 0; i < 300; i++) {
       batch.addMessages(message("console.slow", "x".repeat(10_000)));
@@ -248,7 +269,7 @@ class ConsoleTest {
         .isEqualTo(300);
     ClientCall<SubscribeRequest, MessageResponse> slow =
         cluster
-            .client(1)
+            .client(3)
             .channel()
             .newCall(BrokerGrpc.getSubscribeMethod(), io.grpc.CallOptions.DEFAULT);
     try {
@@ -323,6 +344,9 @@ class ConsoleTest {
     await("subjects", () -> browser.text("h1").equals("Subjects"));
     browser.press("/" + "console.keys" + Browser.ENTER);
     await("the subject", () -> browser.text("h1").equals("console.keys"));
+    await("it is watched at once", () -> browser.text(".watch .hint").contains("from id 1"));
+    browser.press("w");
+    assertThat(browser.text(".watch .hint")).isEqualTo("Not watching.");
     browser.press("w");
     await("it is watched", () -> browser.text(".watch .hint").contains("Watching from id 1"));
     browser.press(Browser.TAB + Browser.TAB + "typed");

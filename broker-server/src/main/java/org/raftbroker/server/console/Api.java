@@ -1,8 +1,14 @@
 package org.raftbroker.server.console;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
-import java.util.function.Supplier;
+import java.time.Duration;
+import java.util.Map;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
@@ -12,15 +18,19 @@ import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
+import org.raftbroker.proto.admin.Member;
+import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.server.http.Exchange;
-import org.raftbroker.server.metrics.Activity;
 
 /**
- * The JSON API of the console's page. Each request becomes one gRPC call. It can read and publish,
- * but neither change the cluster nor delete anything. Calls wait for the node, so only the
- * console's threads may use it.
+ * The JSON API of the console's page. Requests become gRPC calls. It can read and publish, but
+ * neither change the cluster nor delete anything. Calls wait for the node, so only the console's
+ * threads may use it.
  */
-record Api(OwnNode node, Supplier<Activity> activity) {
+record Api(OwnNode node, OtherNodes others) {
+  /** Short, so that a node that hangs does not delay the page's next update. */
+  private static final Duration OTHERS_PATIENCE = Duration.ofMillis(800);
+
   /** How much of a body a page can show. The page says if a body is longer. */
   private static final int SHOWN_BODY_BYTES = 64 * 1024;
 
@@ -62,20 +72,42 @@ record Api(OwnNode node, Supplier<Activity> activity) {
   /** Returns everything in one answer, so that the page shows values of the same moment. */
   private String overview() {
     AdminGrpc.AdminBlockingStub admin = node.admin();
-    return "{\"node\":"
-        + Json.write(admin.describeNode(DescribeNodeRequest.getDefaultInstance()))
-        + ",\"cluster\":"
-        + Json.write(admin.describeCluster(DescribeClusterRequest.getDefaultInstance()))
-        + ",\"activity\":"
-        + Json.write(activity.get())
-        + "}";
+    DescribeNodeRequest question = DescribeNodeRequest.getDefaultInstance();
+    NodeDescription own = admin.describeNode(question);
+    return "{\"node\":%s,\"cluster\":%s,\"nodes\":%s}"
+        .formatted(
+            Json.write(own),
+            Json.write(admin.describeCluster(DescribeClusterRequest.getDefaultInstance())),
+            askAll(own, AdminGrpc.getDescribeNodeMethod(), question, own));
   }
 
   private String subscriptions(Exchange request) throws Refusal {
-    return Json.write(
-        node.admin()
-            .listSubscriptions(
-                ListSubscriptionsRequest.newBuilder().setLimit(count(request, "limit")).build()));
+    AdminGrpc.AdminBlockingStub admin = node.admin();
+    var question = ListSubscriptionsRequest.newBuilder().setLimit(count(request, "limit")).build();
+    return askAll(
+        admin.describeNode(DescribeNodeRequest.getDefaultInstance()),
+        AdminGrpc.getListSubscriptionsMethod(),
+        question,
+        admin.listSubscriptions(question));
+  }
+
+  /** Returns the answer of each member that is up, by its id; null for one that gives none. */
+  private <Q, A extends Message> String askAll(
+      NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownAnswer) {
+    Map<String, CompletableFuture<A>> answers = new TreeMap<>();
+    answers.put(own.getNodeId(), CompletableFuture.completedFuture(ownAnswer));
+    for (Member member : own.getMembersList()) {
+      if (member.getState() == Member.State.UP && !answers.containsKey(member.getId())) {
+        answers.put(member.getId(), others.ask(member.getId(), method, question, OTHERS_PATIENCE));
+      }
+    }
+    StringJoiner json = new StringJoiner(",", "{", "}");
+    answers.forEach(
+        (id, answer) -> {
+          String value = answer.thenApply(Json::write).exceptionally(silent -> "null").join();
+          json.add(Json.write(id) + ":" + value);
+        });
+    return json.toString();
   }
 
   private String subjects(Exchange request) throws Refusal {

@@ -8,12 +8,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
-import java.util.function.Supplier;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.http.Exchange;
 import org.raftbroker.server.http.HttpFront;
 import org.raftbroker.server.http.Pages;
-import org.raftbroker.server.metrics.Activity;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,10 +51,10 @@ public final class Console implements Pages, AutoCloseable {
       Address listen,
       Duration responseTimeout,
       OwnNode node,
-      Supplier<Activity> activity) {
+      OtherNodes others) {
     this.guard = new Guard(listen, config.token());
     this.node = node;
-    this.api = new Api(node, activity);
+    this.api = new Api(node, others);
     this.watchLifetime = responseTimeout.multipliedBy(4).dividedBy(5);
     this.threads = HttpFront.pool("console", config.threads(), new LinkedBlockingQueue<>(WAITING));
     this.watchers = HttpFront.pool("console-watch", config.watchers(), new SynchronousQueue<>());

@@ -6,8 +6,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
@@ -35,7 +37,8 @@ public record AdminService(
     Shards shards,
     ClusterAdmin cluster,
     Delivery delivery,
-    BooleanSupplier ready) {
+    BooleanSupplier ready,
+    Supplier<Activity> activity) {
   static final int MAX_SUBSCRIPTIONS = 1000;
 
   private static final int DEFAULT_SUBSCRIPTIONS = 50;
@@ -61,7 +64,8 @@ public record AdminService(
             .setVersion(build.version())
             .setStartedAtMillis(build.startedAt().toEpochMilli())
             .setReady(ready.getAsBoolean())
-            .setSubscriptions(delivery.subscriptions());
+            .setSubscriptions(delivery.subscriptions())
+            .setActivity(activity.get());
     for (MemberView view : membership.members()) {
       node.addMembers(
           org.raftbroker.proto.admin.Member.newBuilder()

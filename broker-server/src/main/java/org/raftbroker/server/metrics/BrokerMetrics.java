@@ -6,6 +6,7 @@ import io.micrometer.core.instrument.DistributionSummary;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Timer;
+import io.micrometer.core.instrument.distribution.CountAtBucket;
 import io.micrometer.core.instrument.distribution.HistogramSnapshot;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
@@ -19,7 +20,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.Durations;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.Shards;
@@ -209,27 +212,29 @@ public final class BrokerMetrics
 
   /** Returns what this node has done so far. Any thread. */
   public Activity activity() {
-    return new Activity(
-        System.currentTimeMillis(),
-        (long) published.count(),
-        (long) publishedBytes.count(),
-        (long) delivered.count(),
-        (long) deliveredBytes.count(),
-        (long) fetched.count(),
-        errors.total(),
-        durations(publishDuration),
-        durations(fetchDuration));
+    return Activity.newBuilder()
+        .setAtMillis(System.currentTimeMillis())
+        .setPublished((long) published.count())
+        .setPublishedBytes((long) publishedBytes.count())
+        .setDelivered((long) delivered.count())
+        .setDeliveredBytes((long) deliveredBytes.count())
+        .setFetched((long) fetched.count())
+        .setErrors(errors.total())
+        .setPublishes(durations(publishDuration))
+        .setFetches(durations(fetchDuration))
+        .build();
   }
 
-  private static Activity.Durations durations(Timer timer) {
+  private static Durations durations(Timer timer) {
     HistogramSnapshot snapshot = timer.takeSnapshot();
-    return new Activity.Durations(
-        snapshot.count(),
-        Arrays.stream(snapshot.histogramCounts())
-            .map(
-                bucket ->
-                    new Activity.Bucket(bucket.bucket(TimeUnit.SECONDS), (long) bucket.count()))
-            .toList());
+    Durations.Builder durations = Durations.newBuilder().setCount(snapshot.count());
+    for (CountAtBucket bucket : snapshot.histogramCounts()) {
+      durations
+          .addBucketsBuilder()
+          .setSeconds(bucket.bucket(TimeUnit.SECONDS))
+          .setCount((long) bucket.count());
+    }
+    return durations.build();
   }
 
   @Override

@@ -141,7 +141,7 @@ public final class PeerConnections implements Peers {
   }
 
   /** Calls a unary method. Fails if the answer does not arrive in time. */
-  private <Q, A> CompletableFuture<A> ask(
+  public <Q, A> CompletableFuture<A> ask(
       String memberId, MethodDescriptor<Q, A> method, Q question, Duration timeout) {
     PeerConnection connection = to(memberId);
     return connection == null

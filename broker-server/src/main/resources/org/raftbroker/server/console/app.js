@@ -4,7 +4,7 @@ import {get} from "./api.js";
 import {el, setText, show} from "./dom.js";
 import {clock, span} from "./format.js";
 import {History} from "./history.js";
-import {consoleOf, stateOf} from "./members.js";
+import {answersOf, consoleOf, stateOf} from "./members.js";
 import {Overview} from "./overview.js";
 import {Subject} from "./subject.js";
 import {Subjects} from "./subjects.js";
@@ -28,12 +28,12 @@ async function ask() {
   const began = Date.now();
   try {
     const overview = await get("overview");
-    state.history.add(overview.activity, Date.now());
+    state.history.add(answersOf(overview.nodes), Date.now());
     notice(state.overview, overview);
     if (state.lostSince !== null) report("good", `${overview.node.nodeId} answers again`);
     Object.assign(state, {overview, lostSince: null, lastHeard: Date.now(), error: null});
   } catch (error) {
-    state.history.add(null, Date.now());
+    state.history.add([], Date.now());
     if (error.unreachable) {
       if (state.lostSince === null) report("bad", `${state.overview?.node.nodeId ?? "the node"} does not answer`);
       state.lostSince ??= state.lastHeard;

@@ -42,6 +42,24 @@ export function span(millis) {
   return `${Math.round(seconds / 86400)} d`;
 }
 
+const UNIT_MILLIS = {d: 86400000, h: 3600000, m: 60000, s: 1000, ms: 1};
+
+/** Parses a duration as brokerctl does, and rounds it up to whole seconds. Empty is 0. */
+export function parseSeconds(text) {
+  if (text === "" || text === "0") return 0;
+  const [, amount, unit] = /^(\d{1,9})(ms|s|m|h|d)$/.exec(text) ?? [];
+  if (!unit) throw new Error(`"${text}" is not a duration such as 30s, 5m, 12h or 7d`);
+  const seconds = Math.ceil(amount * UNIT_MILLIS[unit] / 1000);
+  if (seconds >= 2 ** 31) throw new Error(`"${text}" is longer than the longest duration, 24855d`);
+  return seconds;
+}
+
+/** Formats a setting exactly, as it is entered: 90s, 12h. */
+export function duration(seconds) {
+  const [unit, millis] = Object.entries(UNIT_MILLIS).find(([, size]) => (seconds * 1000) % size === 0);
+  return `${seconds * 1000 / millis}${unit}`;
+}
+
 export function clock(millis) {
   return new Date(Number(millis)).toLocaleTimeString("en-GB");
 }

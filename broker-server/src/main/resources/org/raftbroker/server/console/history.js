@@ -1,4 +1,4 @@
-// Rates and latencies of the last five minutes, calculated from counters that are read once a second.
+// The cluster's rates and latencies of the last five minutes, calculated from the nodes' counters, which are read once a second.
 
 export const KEPT_MILLIS = 5 * 60 * 1000;
 // Latencies cover this time, because a single second has too few publishes for a percentile.
@@ -6,34 +6,35 @@ const WINDOW_MILLIS = 5000;
 
 const COUNTERS = ["published", "publishedBytes", "delivered", "deliveredBytes", "fetched", "errors"];
 
+export function sum(items, valueOf) {
+  return items.reduce((total, item) => total + Number(valueOf(item)), 0);
+}
+
 export class History {
   constructor() {
-    this.samples = [];
+    this.nodes = [];
+    this.steps = []; // two successive readings of one node each
     this.points = [];
   }
 
-  /** Adds the node's counters, or null if it did not answer. `at` is this browser's time. */
-  add(activity, at) {
-    const last = this.samples.at(-1);
-    const sample = activity && {...activity, at};
+  /** Adds the descriptions of the nodes that have answered. `at` is this browser's time. */
+  add(nodes, at) {
+    const steps = nodes.flatMap((node) => {
+      // A restarted node counts from 0 again, so the difference to its last reading is unknown.
+      const last = this.nodes.find((old) => old.nodeId === node.nodeId && old.startedAtMillis === node.startedAtMillis);
+      const seconds = (node.activity?.atMillis - last?.activity?.atMillis) / 1000;
+      return seconds > 0 ? [{at, seconds, before: last.activity, after: node.activity}] : [];
+    });
+    this.nodes = nodes;
+    this.steps = [...this.steps.filter((step) => at - step.at < WINDOW_MILLIS), ...steps];
     const point = {at};
-    // A restarted node counts from 0 again, so the difference to the last sample is unknown.
-    if (sample && last && sample.published >= last.published && sample.delivered >= last.delivered) {
-      const seconds = (sample.atMillis - last.atMillis) / 1000;
-      if (seconds > 0) {
-        for (const name of COUNTERS) point[name] = Math.max(0, sample[name] - last[name]) / seconds;
-        const first = this.samples.find((old) => old && at - old.at <= WINDOW_MILLIS) ?? last;
-        point.p50 = quantile(0.5, first.publishes, sample.publishes);
-        point.p99 = quantile(0.99, first.publishes, sample.publishes);
-        point.fetchP99 = quantile(0.99, first.fetches, sample.fetches);
-      }
+    if (steps.length) {
+      for (const name of COUNTERS) point[name] = sum(steps, ({before, after, seconds}) => (after[name] - before[name]) / seconds);
+      point.p50 = quantile(0.5, this.steps, "publishes");
+      point.p99 = quantile(0.99, this.steps, "publishes");
+      point.fetchP99 = quantile(0.99, this.steps, "fetches");
     }
-    this.samples.push(sample);
-    this.points.push(point);
-    while (this.samples.length && at - (this.points[0].at) > KEPT_MILLIS) {
-      this.samples.shift();
-      this.points.shift();
-    }
+    this.points = [...this.points.filter((old) => at - old.at <= KEPT_MILLIS), point];
   }
 
   /** Returns the newest values; a missing value is undefined. */
@@ -42,20 +43,17 @@ export class History {
   }
 }
 
-/** Returns a quantile of the values between two states of a histogram, calculated from its buckets as in Prometheus; undefined without values. */
-function quantile(q, before, after) {
-  const total = after.count - before.count;
-  if (total <= 0) return undefined;
-  const wanted = q * total;
+/** Returns a quantile of the values that the steps have added to a histogram, calculated as in Prometheus; undefined without values. */
+function quantile(q, steps, name) {
+  const added = (countOf) => sum(steps, ({before, after}) => countOf(after[name]) - countOf(before[name]));
+  const wanted = q * added((histogram) => histogram.count);
+  if (wanted <= 0) return undefined;
   let lowerBound = 0;
   let lowerCount = 0;
-  for (let i = 0; i < after.buckets.length; i++) {
-    const bucket = after.buckets[i];
-    const upTo = bucket.count - (before.buckets[i]?.count ?? 0);
-    if (upTo >= wanted) {
-      return lowerBound + (bucket.seconds - lowerBound) * ((wanted - lowerCount) / (upTo - lowerCount));
-    }
-    lowerBound = bucket.seconds;
+  for (const [i, {seconds}] of steps[0].after[name].buckets.entries()) {
+    const upTo = added((histogram) => histogram.buckets[i].count);
+    if (upTo >= wanted) return lowerBound + (seconds - lowerBound) * ((wanted - lowerCount) / (upTo - lowerCount));
+    lowerBound = seconds;
     lowerCount = upTo;
   }
   return lowerBound; // above the highest bucket: its bound is the best answer

@@ -9,3 +9,14 @@ export function stateOf(member) {
 export function consoleOf(member) {
   return `${location.protocol}//${member.httpAddress}/console/${location.hash}`;
 }
+
+/** Returns the answers of those nodes that gave one. */
+export function answersOf(answerByNode) {
+  return Object.values(answerByNode).filter((answer) => answer !== null);
+}
+
+/** Returns a sentence about the nodes that are up but gave no answer; empty if there are none. */
+export function silenceOf(answerByNode) {
+  const silent = Object.keys(answerByNode).filter((id) => answerByNode[id] === null);
+  return silent.length ? `These numbers leave out ${silent.join(", ")}, which did not answer.` : "";
+}

@@ -1,9 +1,10 @@
-// The cluster as this node sees it, and this node's own activity.
+// The nodes, the shards and the activity of the whole cluster.
 
 import {Chart} from "./chart.js";
-import {el, LiveTable, setText} from "./dom.js";
+import {el, LiveTable, setText, show} from "./dom.js";
 import {brief, bytes, clock, count, latency, plural, span} from "./format.js";
-import {consoleOf, stateOf} from "./members.js";
+import {sum} from "./history.js";
+import {answersOf, consoleOf, silenceOf, stateOf} from "./members.js";
 
 export class Overview {
   constructor() {
@@ -28,8 +29,9 @@ export class Overview {
     this.nodes = new LiveTable("Nodes", [
       {name: "Node", cell: (row) => ({text: row.member.id, kind: row.own ? "strong own" : "strong", title: row.own ? "the node that serves this page" : undefined})},
       {name: "State", cell: (row) => pills(row)},
-      {name: "Leads", cell: (row) => row.leads || "–"},
-      {name: "Replicas of shards", cell: (row) => row.replicas || "–"},
+      {name: "Leads", cell: (row) => plural(row.leads, "shard")},
+      {name: "Stores", cell: (row) => plural(row.replicas, "shard")},
+      {name: "Subscriptions", cell: (row) => (row.answer ? count(row.answer.subscriptions) : "–")},
       {name: "gRPC address", cell: (row) => ({text: row.member.grpcAddress, kind: "code"})},
       {name: "Console", cell: (row) => (row.own ? "this one" : row.member.state !== "UP" ? "–" : {text: "open", href: consoleOf(row.member), title: `console of ${row.member.id}`})},
     ], (row) => row.member.id, "This node does not know any members.");
@@ -38,17 +40,16 @@ export class Overview {
       {name: "Leader", cell: (row) => leader(row)},
       {name: "Replicas", cell: (row) => row.replicas.map((member) => ({text: member.id, kind: `chip ${member.kind}`, title: `${member.id} is ${member.state}`}))},
       {name: "This node", cell: (row) => here(row)},
-      {name: "Term", number: true, cell: (row) => (row.here ? count(row.here.term) : "–")},
-      {name: "Applied / committed", number: true, cell: (row) => (row.here ? `${count(row.here.appliedIndex)} / ${count(row.here.commitIndex)}` : "–")},
-      {name: "Subjects", number: true, cell: (row) => (row.here ? count(row.here.subjects) : "–")},
-      {name: "Store", number: true, cell: (row) => (row.here ? bytes(row.here.storeBytes) : "–")},
-      {name: "Archive backlog", number: true, cell: (row) => (row.here ? backlog(row.here) : "–")},
+      {name: "Subjects", number: true, cell: (row) => (row.newest ? count(row.newest.subjects) : "–")},
+      {name: "Size", number: true, cell: (row) => (row.newest ? bytes(row.newest.storeBytes) : "–")},
+      {name: "To archive", number: true, cell: (row) => (row.newest ? backlog(row.newest) : "–")},
     ], (row) => row.shard, "This node does not know any shards yet.");
     this.events = el("ol", {class: "events"});
+    this.silence = el("p", {class: "problem", role: "status", hidden: true});
     this.about = el("p", {class: "hint"});
     this.element = el("div", {},
       el("h1", {class: "unseen"}, "Overview"),
-      tiles,
+      this.silence, tiles,
       el("div", {class: "charts"}, this.charts.map((chart) => chart.element)),
       el("section", {class: "card", "aria-labelledby": "nodes-title"}, el("h2", {id: "nodes-title"}, "Nodes"), this.nodes.element),
       el("section", {class: "card", "aria-labelledby": "shards-title"}, el("h2", {id: "shards-title"}, "Shards"), this.shards.element),
@@ -77,30 +78,34 @@ export class Overview {
     if (overview === null) return;
     const {node, cluster} = overview;
     const now = history.now();
-    const shards = shardsOf(node, cluster);
+    const nodes = answersOf(overview.nodes);
+    const shards = shardsOf(node, nodes, cluster);
     const up = node.members.filter((member) => member.state === "UP").length;
     const expected = node.members.filter((member) => member.state !== "LEFT").length;
     const led = shards.filter((shard) => shard.leader).length;
-    const here = shards.filter((shard) => shard.here);
-    const unknown = here.filter((shard) => !shard.leader).length;
-    const messages = here.reduce((sum, shard) => sum + Number(shard.here.backlogMessages), 0);
-    const size = here.reduce((sum, shard) => sum + Number(shard.here.backlogBytes), 0);
+    const unknown = shards.length - led;
+    const messages = sum(shards, (shard) => shard.newest?.backlogMessages ?? 0);
+    const size = sum(shards, (shard) => shard.newest?.backlogBytes ?? 0);
+    const silence = silenceOf(overview.nodes);
+    setText(this.silence, silence);
+    show(this.silence, silence !== "");
     this.set("Nodes", `${up} of ${expected}`, up < expected ? "not all are up" : "all are up", up < expected ? "bad" : "good");
-    this.set("Shards", `${led} of ${shards.length}`, unknown ? "some have no leader" : "have a known leader", unknown ? "bad" : "good");
-    this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s refused` : `${count(overview.activity.published)} since the start`, now.errors ? "warn" : "");
-    this.set("Publish p99", now.p99 === undefined ? "–" : latency(now.p99), now.p99 === undefined ? "no publishes now" : `median ${latency(now.p50)}`);
-    this.set("Subscriptions", count(node.subscriptions), now.delivered === undefined ? "" : `${brief(now.delivered)} messages/s`);
+    this.set("Shards", `${led} of ${shards.length}`, unknown ? "some have no leader" : "all have a leader", unknown ? "bad" : "good");
+    this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s refused` : "in the whole cluster", now.errors ? "warn" : "");
+    this.set("Publish p99", now.p99 === undefined ? "–" : latency(now.p99), now.p99 === undefined ? "no publishes now" : `p50 ${latency(now.p50)}`);
+    this.set("Subscriptions", count(sum(nodes, (each) => each.subscriptions)), now.delivered === undefined ? "" : `${brief(now.delivered)}/s delivered`);
     this.set("Backlog", bytes(size), messages ? `${plural(messages, "message")} to archive` : "nothing to archive");
     this.nodes.update(node.members.map((member) => ({
       member,
+      answer: overview.nodes[member.id],
       own: member.id === node.nodeId,
       place: cluster.members.find((other) => other.id === member.id)?.state,
-      leads: shards.filter((shard) => shard.leader === member.id).map((shard) => shard.shard).join(", "),
-      replicas: shards.filter((shard) => shard.replicas.some((other) => other.id === member.id)).map((shard) => shard.shard).join(", "),
+      leads: shards.filter((shard) => shard.leader === member.id).length,
+      replicas: shards.filter((shard) => shard.replicas.some((other) => other.id === member.id)).length,
     })));
     this.shards.update(shards);
-    setText(this.about, `RaftBroker ${node.version}. ${node.nodeId} has been running for ${span(Date.now() - Number(node.startedAtMillis))}. Rates, latencies, terms, stores and the backlog are those of this node only.`
-      + (cluster.paused ? " Placement is paused." : ""));
+    setText(this.about, `RaftBroker ${node.version}. ${node.nodeId} has been running for ${span(Date.now() - Number(node.startedAtMillis))}.`
+      + (cluster.paused ? " Replicas do not move automatically: that is paused." : ""));
   }
 
   showEvents(events) {
@@ -111,15 +116,18 @@ export class Overview {
   }
 }
 
-/** Returns for each shard its replicas according to the cluster map, its leader if this node knows it, and this node's own replica. */
-function shardsOf(node, cluster) {
+/** Returns for each shard its replicas according to the cluster map, its leader, its most current replica and this node's own. */
+function shardsOf(node, nodes, cluster) {
+  const oldestFirst = nodes.flatMap((each) => each.replicas).sort((a, b) => a.term - b.term || (a.role === "LEADER") - (b.role === "LEADER"));
+  const newest = new Map(oldestFirst.map((replica) => [replica.shard, replica]));
   const members = new Map(node.members.map((member) => [member.id, member]));
   const replicas = new Map(node.replicas.map((replica) => [replica.shard, replica]));
   const numbers = new Set([...cluster.shards.map((shard) => shard.shard), ...replicas.keys()]);
   return [...numbers].sort((a, b) => a - b).map((shard) => ({
     shard,
     here: replicas.get(shard),
-    leader: replicas.get(shard)?.leaderId,
+    newest: newest.get(shard),
+    leader: newest.get(shard)?.leaderId,
     moving: cluster.misplaced.includes(shard),
     replicas: (cluster.shards.find((other) => other.shard === shard)?.replicas ?? []).map((id) => {
       const member = members.get(id);
@@ -138,7 +146,7 @@ function leader(row) {
   const gone = row.replicas.find((member) => member.id === row.leader && member.kind === "bad");
   if (gone) return {text: row.leader, kind: "pill bad", title: `the last known leader; ${gone.id} is ${gone.state}`};
   if (row.leader) return {text: row.leader, kind: "strong"};
-  return row.here ? {text: "none", kind: "pill bad"} : {text: "not known here", kind: "faint", title: "this node has no replica of the shard; see the console of a node that has one"};
+  return {text: "none", kind: "pill bad"};
 }
 
 function here(row) {
@@ -150,5 +158,5 @@ function here(row) {
 
 function backlog(replica) {
   const messages = Number(replica.backlogMessages);
-  return messages ? `${brief(messages)}, ${bytes(replica.backlogBytes)}` : "0";
+  return messages ? `${plural(messages, "message")} (${bytes(replica.backlogBytes)})` : "nothing";
 }

@@ -2,21 +2,23 @@
 
 import {get, publish} from "./api.js";
 import {el, setText, show} from "./dom.js";
-import {bytes, count, moment, plural, span, toBase64} from "./format.js";
+import {bytes, count, duration, moment, parseSeconds, plural, toBase64} from "./format.js";
 import {messageRow, Watch} from "./watch.js";
 
 const PERIOD_MILLIS = 2000;
+const SOON_MILLIS = 300;
 
 export class Subject {
   constructor(name) {
     this.name = name;
     this.facts = el("dl", {class: "facts"});
     this.state = el("p", {class: "hint", role: "status"});
-    this.watch = new Watch(name);
+    this.watch = new Watch(name, () => this.refreshSoon());
     this.element = el("div", {},
-      el("div", {class: "heading"}, el("h1", {class: "subject"}, name), el("a", {href: "#/subjects"}, "all subjects")),
+      el("div", {class: "heading"}, el("h1", {class: "subject"}, name), el("a", {href: "#/subjects"}, "All subjects")),
       el("section", {class: "card", "aria-label": "About the subject"}, this.state, this.facts),
       el("div", {class: "columns"}, el("div", {}, this.publishForm(), this.fetchForm()), this.watch.element));
+    this.watch.start();
     this.load();
   }
 
@@ -27,12 +29,22 @@ export class Subject {
     try {
       this.describe(await get("subject", {subject: this.name}));
       show(this.state, false);
+      show(this.facts, true);
     } catch (error) {
       setText(this.state, error.reason === "SUBJECT_NOT_FOUND" ? "This subject does not exist yet. The first publish creates it." : error.message);
       show(this.state, true);
+      show(this.facts, error.reason !== "SUBJECT_NOT_FOUND");
     }
     clearTimeout(this.timer); // set by another load that ran at the same time
     if (!this.closed) this.timer = setTimeout(() => this.load(), PERIOD_MILLIS);
+  }
+
+  /** Keeps the numbers in step with the messages that are shown. */
+  refreshSoon() {
+    this.soon ??= setTimeout(() => {
+      this.soon = null;
+      this.load();
+    }, SOON_MILLIS);
   }
 
   describe(subject) {
@@ -40,16 +52,16 @@ export class Subject {
     const limits = [
       settings.maxMessages !== "0" ? `the newest ${plural(settings.maxMessages, "message")}` : null,
       settings.maxBytes !== "0" ? `the newest ${bytes(settings.maxBytes)}` : null,
-      settings.maxAgeSeconds ? `for ${span(settings.maxAgeSeconds * 1000)}` : null,
+      settings.maxAgeSeconds ? `for ${duration(settings.maxAgeSeconds)}` : null,
     ].filter((limit) => limit);
     const facts = [
       ["Messages", count(subject.messages)],
-      ["First id", count(subject.firstId)],
-      ["Head", count(subject.lastId)],
-      ["In stores", `${count(subject.storedMessages)}, ${bytes(subject.storedBytes)}`],
-      ["Archived", subject.archivedId === "0" ? "nothing" : `to id ${count(subject.archivedId)}`],
+      ["First id", subject.messages === "0" ? "–" : count(subject.firstId)],
+      ["Last id", count(subject.lastId)],
+      ["Size on nodes", bytes(subject.storedBytes)],
+      ["Archived", subject.archivedId === "0" ? "nothing" : `up to id ${count(subject.archivedId)}`],
       ["Keeps", limits.join(", ") || "everything"],
-      ["Expires", settings.defaultExpirationSeconds ? `after ${span(settings.defaultExpirationSeconds * 1000)}` : "as each message specifies"],
+      ["Default expiration", settings.defaultExpirationSeconds ? `after ${duration(settings.defaultExpirationSeconds)}` : "none"],
       ["Largest body", settings.maxBodyBytes ? bytes(settings.maxBodyBytes) : "the nodes' limit"],
       ["Shard", String(subject.shard)],
       ["Created", moment(subject.createdAtMillis)],
@@ -67,7 +79,7 @@ export class Subject {
     this.kind = el("select", {id: "kind", onchange: () => this.changed()},
       el("option", {value: "text"}, "text"), el("option", {value: "json"}, "JSON"), el("option", {value: "base64"}, "base64"));
     this.headers = el("textarea", {id: "headers", rows: "2", spellcheck: "false", placeholder: "content-type: application/json", oninput: () => this.changed()});
-    this.expires = el("input", {id: "expires", type: "number", min: "0", step: "1", placeholder: "never", oninput: () => this.changed()});
+    this.expires = el("input", {id: "expires", size: "12", autocomplete: "off", placeholder: "30s, 5m, 7d", oninput: () => this.changed()});
     this.published = el("p", {class: "result", role: "status"});
     this.publishButton = el("button", {class: "primary"}, "Publish");
     return el("section", {class: "card", "aria-labelledby": "publish-title"},
@@ -80,7 +92,7 @@ export class Subject {
         },
       },
       el("label", {for: "body"}, "Body"), this.body,
-      el("div", {class: "row"}, el("label", {for: "kind"}, "Format"), this.kind, el("label", {for: "expires"}, "expires after (s)"), this.expires),
+      el("div", {class: "row"}, el("label", {for: "kind"}, "Format"), this.kind, el("label", {for: "expires"}, "Expires after"), this.expires),
       el("label", {for: "headers"}, "Headers, one per line"), this.headers,
       el("div", {class: "row"}, this.publishButton, this.published)));
   }
@@ -100,7 +112,7 @@ export class Subject {
         subject: this.name,
         body: this.encodedBody(),
         headers: this.parsedHeaders(),
-        expirationSeconds: this.wholeSeconds(),
+        expirationSeconds: parseSeconds(this.expires.value.trim()),
         idempotencyKey: this.idempotencyKey,
       };
     } catch (error) {
@@ -153,12 +165,6 @@ export class Subject {
       headers[line.slice(0, colon).trim()] = line.slice(colon + 1).trim();
     }
     return headers;
-  }
-
-  wholeSeconds() {
-    const seconds = Number(this.expires.value || "0");
-    if (!Number.isInteger(seconds) || seconds < 0 || seconds > 2147483647) throw new Error("enter the expiration in whole seconds; 0 or empty means never");
-    return seconds;
   }
 
   result(kind, text) {

@@ -1,8 +1,10 @@
-// The subscriptions of this node that are furthest behind.
+// The subscriptions of all nodes that are furthest behind.
 
 import {get} from "./api.js";
 import {el, LiveTable, setText, show} from "./dom.js";
 import {count, plural, span} from "./format.js";
+import {sum} from "./history.js";
+import {answersOf, silenceOf} from "./members.js";
 import {addressOf} from "./subjects.js";
 
 const LIMIT = 50;
@@ -16,23 +18,28 @@ export class Subscriptions {
       {name: "Behind", number: true, cell: (row) => (row.lag === "0" ? "–" : {text: count(row.lag), kind: "strong"})},
       {name: "Behind for", number: true, cell: (row) => (row.behindSinceMillis === "0" ? "–" : span(Date.now() - Number(row.behindSinceMillis)))},
       {name: "Next id", number: true, cell: (row) => count(row.nextId)},
-      {name: "Head", number: true, cell: (row) => count(row.headId)},
+      {name: "Last id", number: true, cell: (row) => count(row.headId)},
       {name: "State", cell: (row) => stateOf(row)},
+      {name: "Node", cell: (row) => row.node},
       {name: "Subscribed for", number: true, cell: (row) => span(Date.now() - Number(row.startedAtMillis))},
-    ], (row) => `${row.client} ${row.subject} ${row.startedAtMillis} ${row.place}`, "This node has no subscriptions.");
+    ], (row) => `${row.client} ${row.subject} ${row.startedAtMillis} ${row.place}`, "The cluster has no subscriptions.");
     this.summary = el("p", {class: "hint", role: "status"});
     this.problem = el("p", {class: "problem", role: "alert", hidden: true});
     this.element = el("div", {},
       el("div", {class: "heading"}, el("h1", {}, "Subscriptions"), this.summary),
       el("section", {class: "card", "aria-label": "Subscriptions"}, this.problem, this.table.element,
-        el("p", {class: "hint"}, `At most ${LIMIT} subscriptions of this node, furthest behind first. A slow subscription costs the node nothing and is never dropped: it reads at its own pace.`)));
+        el("p", {class: "hint"}, `At most ${LIMIT} subscriptions, furthest behind first. A slow subscription costs the node nothing and is never dropped: it reads at its own pace.`)));
     this.load();
   }
 
   async load() {
     try {
-      const {subscriptions, total} = await get("subscriptions", {limit: LIMIT});
+      const answers = await get("subscriptions", {limit: LIMIT});
       if (this.closed) return;
+      const total = sum(answersOf(answers), (answer) => answer.total);
+      const subscriptions = Object.entries(answers)
+        .flatMap(([node, answer]) => answer?.subscriptions.map((row) => ({...row, node})) ?? [])
+        .sort((a, b) => b.lag - a.lag).slice(0, LIMIT);
       // A client may subscribe to a subject twice within a millisecond.
       const seen = new Map();
       for (const row of subscriptions) {
@@ -43,7 +50,9 @@ export class Subscriptions {
       this.table.update(subscriptions);
       const behind = subscriptions.filter((row) => row.lag !== "0").length;
       setText(this.summary, `${plural(total, "subscription")}, ${behind === LIMIT ? "at least " : ""}${count(behind)} behind`);
-      show(this.problem, false);
+      const silence = silenceOf(answers);
+      setText(this.problem, silence);
+      show(this.problem, silence !== "");
     } catch (error) {
       if (this.closed) return;
       setText(this.problem, error.message);

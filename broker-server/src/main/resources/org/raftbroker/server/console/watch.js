@@ -1,9 +1,10 @@
-// Shows the messages of a subject as they arrive.
+// Shows the last messages of a subject, and new ones as they arrive.
 
 import {events, get} from "./api.js";
 import {el, setText, show} from "./dom.js";
 import {bytes, clock, count, fromBase64, moment, plural, readable} from "./format.js";
 
+const LAST = 50n;
 const KEPT_ROWS = 200;
 const PREVIEW_CHARS = 200;
 const AGAIN_MILLIS = 1000;
@@ -33,22 +34,24 @@ export function messageRow({message, bodyBytes}, open = false) {
 }
 
 export class Watch {
-  constructor(subject) {
+  constructor(subject, onMessages) {
+    this.onMessages = onMessages;
     this.subject = subject;
     this.nextId = null; // the id to resume from; null: not watching
     this.abort = null; // ends the current stream; null: paused, or not watching
     this.seen = 0;
     this.waiting = [];
-    this.from = el("select", {id: "watch-from", onchange: () => show(this.fromId, this.from.value === "id")},
+    this.from = el("select", {id: "watch-from", onchange: () => this.start()},
+      el("option", {value: "last"}, `the last ${LAST}`),
       el("option", {value: "now"}, "now on"), el("option", {value: "first"}, "the beginning"), el("option", {value: "id"}, "an id"));
-    this.fromId = el("input", {type: "number", min: "1", step: "1", value: "1", "aria-label": "First id", hidden: true});
+    this.fromId = el("input", {type: "number", min: "1", step: "1", value: "1", "aria-label": "First id", hidden: true, onchange: () => this.start()});
     this.startButton = el("button", {class: "primary", onclick: () => this.startOrStop(), type: "button"}, "Watch");
     this.pauseButton = el("button", {type: "button", onclick: () => this.pauseOrGoOn(), disabled: true}, "Pause");
     this.clearButton = el("button", {type: "button", onclick: () => this.clear()}, "Clear");
     this.status = el("p", {class: "hint", role: "status"}, "Not watching.");
     this.rows = el("div", {class: "messages", id: "watched"});
     this.element = el("section", {class: "card watch", "aria-labelledby": "watch-title"},
-      el("h2", {id: "watch-title"}, "Watch"),
+      el("h2", {id: "watch-title"}, "Messages"),
       el("div", {class: "row"}, el("label", {for: "watch-from"}, "From"), this.from, this.fromId, this.startButton, this.pauseButton, this.clearButton),
       this.status, this.rows);
   }
@@ -60,18 +63,23 @@ export class Watch {
 
   async start() {
     const choice = this.from.value;
+    show(this.fromId, choice === "id");
+    this.stop("Loading …");
+    const starting = (this.starting = Symbol());
     let from = 1n;
     try {
       if (choice === "id") {
         from = BigInt(this.fromId.value || "0");
         if (from < 1n) throw new Error("the id must be at least 1");
       } else if (choice === "now") from = await this.head() + 1n;
+      else if (choice === "last") from = await this.head() + 1n - LAST;
     } catch (error) {
       this.say(`Cannot watch: ${error.message}.`);
       return;
     }
+    if (this.starting !== starting) return; // closed or started again meanwhile
     this.clear();
-    this.nextId = from;
+    this.nextId = from < 1n ? 1n : from;
     this.goOn();
   }
 
@@ -150,8 +158,9 @@ export class Watch {
     this.rows.prepend(...this.waiting.reverse().map((shown) => messageRow(shown)));
     this.waiting = [];
     while (this.rows.childElementCount > KEPT_ROWS) this.rows.lastElementChild.remove();
+    this.onMessages();
     const dropped = this.seen - this.rows.childElementCount;
-    this.say(`Watching: ${plural(this.seen, "message")}${dropped > 0 ? `, the newest ${KEPT_ROWS} shown` : ""}.`);
+    if (this.abort) this.say(`Watching: ${plural(this.seen, "message")}${dropped > 0 ? `, the newest ${KEPT_ROWS} shown` : ""}.`);
   }
 
   clear() {
@@ -173,6 +182,7 @@ export class Watch {
   }
 
   close() {
+    this.starting = null;
     this.abort?.abort();
     if (this.drawing) cancelAnimationFrame(this.drawing);
   }

@@ -127,19 +127,13 @@ final class ConsoleTest {
   }
 
   @Test
-  void theOverviewHasTheNodeTheClusterAndWhatItHasDone() throws Exception {
-    metrics.onPublished(3, 300, 1_500_000);
-
+  void theOverviewHasTheNodeAndTheCluster() throws Exception {
     JsonNode overview = json(get("/api/overview"), 200);
 
     assertThat(overview.at("/node/nodeId").asString()).isEqualTo("n1");
     assertThat(overview.at("/node/members/0/state").asString()).isEqualTo("UP");
     assertThat(overview.at("/cluster/shards").size()).isEqualTo(3);
-    assertThat(overview.at("/activity/published").asLong()).isEqualTo(3);
-    assertThat(overview.at("/activity/publishes/count").asLong()).isEqualTo(1);
-    assertThat(overview.at("/activity/publishes/buckets/1/seconds").asDouble()).isEqualTo(0.001);
-    assertThat(overview.at("/activity/publishes/buckets/1/count").asLong()).isEqualTo(0);
-    assertThat(overview.at("/activity/publishes/buckets/2/count").asLong()).isEqualTo(1);
+    assertThat(overview.at("/nodes/n1/activity").isObject()).isTrue();
   }
 
   @Test
@@ -206,7 +200,7 @@ final class ConsoleTest {
 
       assertThat(after.at("/message/body").asString()).isEqualTo(base64("after"));
       assertThat(after.at("/message/id").asString()).isEqualTo("2");
-      JsonNode subscriptions = json(get("/api/subscriptions"), 200);
+      JsonNode subscriptions = json(get("/api/subscriptions"), 200).at("/n1");
       assertThat(subscriptions.at("/total").asString()).isEqualTo("1");
       assertThat(subscriptions.at("/subscriptions/0/subject").asString()).isEqualTo("orders");
       assertThat(subscriptions.at("/subscriptions/0/client").asString()).startsWith("127.0.0.1:");
@@ -371,7 +365,7 @@ final class ConsoleTest {
             listen,
             HttpLimits.DEFAULT.responseTimeout(),
             new OwnNode(new Address("127.0.0.1", node.port()), 64 << 20, node.loops),
-            metrics::activity);
+            node.peers::ask);
     HttpFront front =
         new HttpFront(
             listen, HttpLimits.DEFAULT, metrics, () -> new Readiness(true, List.of()), console);

@@ -17,6 +17,7 @@ import org.raftbroker.config.Address;
 import org.raftbroker.config.Secret;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.Shard;
@@ -141,7 +142,8 @@ public final class TestNode implements AutoCloseable {
                 shards,
                 new ClusterAdmin(map, new MapEditor(map, shards.all().get(CurrentMap.SHARD))),
                 delivery,
-                () -> true),
+                () -> true,
+                Activity::getDefaultInstance),
             peerService,
             new ClusterService(BootstrapResponse::getDefaultInstance, map),
             SECRET,

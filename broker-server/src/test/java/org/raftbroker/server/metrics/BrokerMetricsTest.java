@@ -15,6 +15,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.config.Address;
+import org.raftbroker.proto.admin.Activity;
+import org.raftbroker.proto.admin.DurationBucket;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.delivery.Lag;
@@ -72,17 +74,21 @@ class BrokerMetricsTest {
 
     Activity activity = metrics.activity();
 
-    assertThat(activity.published()).isEqualTo(3);
-    assertThat(activity.publishedBytes()).isEqualTo(300);
-    assertThat(activity.delivered()).isEqualTo(2);
-    assertThat(activity.deliveredBytes()).isEqualTo(500);
-    assertThat(activity.fetched()).isEqualTo(1);
-    assertThat(activity.errors()).isEqualTo(2);
-    assertThat(activity.publishes().count()).isEqualTo(1);
-    assertThat(activity.publishes().buckets())
-        .contains(new Activity.Bucket(0.001, 0), new Activity.Bucket(0.0025, 1))
+    assertThat(activity.getPublished()).isEqualTo(3);
+    assertThat(activity.getPublishedBytes()).isEqualTo(300);
+    assertThat(activity.getDelivered()).isEqualTo(2);
+    assertThat(activity.getDeliveredBytes()).isEqualTo(500);
+    assertThat(activity.getFetched()).isEqualTo(1);
+    assertThat(activity.getErrors()).isEqualTo(2);
+    assertThat(activity.getPublishes().getCount()).isEqualTo(1);
+    assertThat(activity.getPublishes().getBucketsList())
+        .contains(bucket(0.001, 0), bucket(0.0025, 1))
         .hasSize(14);
-    assertThat(activity.fetches().buckets()).contains(new Activity.Bucket(0.01, 1));
+    assertThat(activity.getFetches().getBucketsList()).contains(bucket(0.01, 1));
+  }
+
+  private static DurationBucket bucket(double seconds, long count) {
+    return DurationBucket.newBuilder().setSeconds(seconds).setCount(count).build();
   }
 
   @Test
