@@ -1,6 +1,8 @@
 package org.raftbroker.raft.apply;
 
 import com.google.protobuf.ByteString;
+import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
@@ -13,6 +15,9 @@ import org.raftbroker.message.NewMessage;
  * enough, because a client that constructs a collision harms only itself.
  */
 final class ContentHash {
+  /** The W3C's trace context belongs to an attempt: a repeated publish has another one. */
+  private static final Set<String> TRACE_HEADERS = Set.of("traceparent", "tracestate", "baggage");
+
   private final CRC32 high = new CRC32();
   private final CRC32C low = new CRC32C();
 
@@ -23,12 +28,13 @@ final class ContentHash {
     hash.add(message.expirationSeconds());
     hash.add(message.body());
     if (!message.headers().isEmpty()) {
-      new TreeMap<>(message.headers())
-          .forEach(
-              (name, value) -> {
-                hash.add(ByteString.copyFromUtf8(name));
-                hash.add(ByteString.copyFromUtf8(value));
-              });
+      Map<String, String> headers = new TreeMap<>(message.headers());
+      headers.keySet().removeAll(TRACE_HEADERS);
+      headers.forEach(
+          (name, value) -> {
+            hash.add(ByteString.copyFromUtf8(name));
+            hash.add(ByteString.copyFromUtf8(value));
+          });
     }
     return hash.high.getValue() << 32 | hash.low.getValue();
   }
