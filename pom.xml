@@ -564,6 +564,7 @@
           <java>
             <includes>
               <include>src/*/java/**/*.java</include>
+              <include>clients/java/*.java</include>
             </includes>
             <googleJavaFormat>
               <version>1.28.0</version>

@@ -3,76 +3,38 @@ package raftbroker
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"fmt"
+	"maps"
+	"math"
 	"strconv"
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/keepalive"
-
 	"raftbroker.org/raftbroker/contract"
-)
-
-const (
-	// attemptTimeout limits one attempt at one node. A node that hangs must not use up the time of the others.
-	attemptTimeout = 3 * time.Second
-	// connectTimeout limits a connection attempt, for example to a host that drops packets.
-	connectTimeout = 2 * time.Second
-	// longestReconnectPause limits gRPC's own pause between connection attempts. By default it grows to two minutes, during
-	// which the client would not use a node that is back.
-	longestReconnectPause = 2 * time.Second
-	// A connection that was silent for keepaliveTime is pinged, and closed if no answer comes within keepaliveTimeout. Nodes
-	// disconnect clients that ping more often than every 10 s.
-	keepaliveTime    = 20 * time.Second
-	keepaliveTimeout = 5 * time.Second
-	// maxMessageBytes is above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
-	maxMessageBytes = 16 << 20
 )
 
 // Client is the client of a RaftBroker cluster. It uses one node until that fails, then the next one. Only publishes go to the
 // leader if a node names it. Any goroutine may use it.
 type Client struct {
-	nodes nodes
+	nodes  *nodes
+	inject func(context.Context, map[string]string)
 	// Generated idempotency keys start with # and count up: nodes store dozens of such keys in one row.
 	origin string
 	keys   atomic.Int64
 }
 
-// New returns a client for the nodes at these addresses (host:port). It connects on first use and tries the addresses in this
-// order. If you run many clients, shuffle the addresses to spread the load.
+// New returns a client with default settings for the nodes at these addresses (host:port); see [NewWith].
 func New(addresses ...string) (*Client, error) {
-	if len(addresses) == 0 {
-		return nil, errors.New("no address of a node; give at least one host:port")
-	}
-	client := &Client{origin: rand.Text()}
-	for _, address := range addresses {
-		connection, err := grpc.NewClient(address,
-			grpc.WithTransportCredentials(insecure.NewCredentials()),
-			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
-			grpc.WithConnectParams(grpc.ConnectParams{
-				Backoff: backoff.Config{
-					BaseDelay:  100 * time.Millisecond,
-					Multiplier: 1.6,
-					Jitter:     0.2,
-					MaxDelay:   longestReconnectPause,
-				},
-				MinConnectTimeout: connectTimeout,
-			}),
-			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)))
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("address %q: %w", address, err), client.Close())
-		}
-		client.nodes.all = append(client.nodes.all, &node{address, connection, contract.NewBrokerClient(connection)})
-	}
-	return client, nil
+	return NewWith(Config{Addresses: addresses})
 }
 
-func (c *Client) nextKey() string {
-	return "#" + c.origin + "-" + strconv.FormatInt(c.keys.Add(1), 36)
+// NewWith returns a client that connects on first use. Until a node has answered once, a call fails as soon as no address accepts
+// a connection. Later, calls wait for the nodes to return.
+func NewWith(config Config) (*Client, error) {
+	nodes, err := newNodes(config)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{nodes: nodes, inject: config.Inject, origin: rand.Text()}, nil
 }
 
 // Close ends all calls and connections.
@@ -95,27 +57,42 @@ func WithHeaders(headers map[string]string) PublishOption {
 	return func(request *contract.PublishRequest) { request.Headers = headers }
 }
 
-// WithExpiration makes the message unreadable after this time, in whole seconds.
+// WithExpiration makes the message unreadable after this time, rounded up to whole seconds. Nodes refuse a negative time.
 func WithExpiration(after time.Duration) PublishOption {
-	return func(request *contract.PublishRequest) { request.ExpirationSeconds = int32(after / time.Second) }
+	seconds := int32(-1)
+	if after >= 0 {
+		seconds = int32(min(math.Ceil(after.Seconds()), math.MaxInt32))
+	}
+	return func(request *contract.PublishRequest) { request.ExpirationSeconds = seconds }
 }
 
 // Publish publishes one message and returns its id, once a majority of the replicas have it on disk. Until then, it repeats
-// the call, also at other nodes, for up to 30 s or until ctx ends. If [Error.MayHaveHappened] is true for the error, the message
+// the call, also at other nodes, until the timeout or the end of ctx. If [Error.MayHaveHappened] is true for the error, the message
 // may or may not have been published; publish it again with the same key to be certain.
 func (c *Client) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) (int64, error) {
-	request := c.publishRequest(subject, body, options)
-	response, err := call(ctx, c, c.nodes.toPublishAt, func(ctx context.Context, node *node) (*contract.PublishResponse, error) {
-		return node.broker.Publish(ctx, request)
-	})
+	request := c.keyed(c.request(ctx, subject, body, options))
+	response, err := call[contract.PublishResponse](ctx, c.nodes, contract.Broker_Publish_FullMethodName, request, repeatable)
 	c.nodes.follow(response.GetLeader())
 	return response.GetId(), err
 }
 
-func (c *Client) publishRequest(subject string, body []byte, options []PublishOption) *contract.PublishRequest {
-	request := &contract.PublishRequest{Subject: subject, Body: body, IdempotencyKey: c.nextKey()}
+func (c *Client) request(ctx context.Context, subject string, body []byte, options []PublishOption) *contract.PublishRequest {
+	request := &contract.PublishRequest{Subject: subject, Body: body}
 	for _, option := range options {
 		option(request)
+	}
+	if c.inject != nil {
+		headers := map[string]string{}
+		c.inject(ctx, headers)
+		maps.Copy(headers, request.Headers)
+		request.Headers = headers
+	}
+	return request
+}
+
+func (c *Client) keyed(request *contract.PublishRequest) *contract.PublishRequest {
+	if request.IdempotencyKey == "" {
+		request.IdempotencyKey = "#" + c.origin + "-" + strconv.FormatInt(c.keys.Add(1), 36)
 	}
 	return request
 }
@@ -123,33 +100,26 @@ func (c *Client) publishRequest(subject string, body []byte, options []PublishOp
 // Fetch returns one message. It finds every message whose Publish has returned, at any node.
 func (c *Client) Fetch(ctx context.Context, subject string, id int64) (Message, error) {
 	request := &contract.FetchRequest{Subject: subject, Id: id}
-	response, err := call(ctx, c, c.nodes.current, func(ctx context.Context, node *node) (*contract.MessageResponse, error) {
-		return node.broker.Fetch(ctx, request)
-	})
+	response, err := call[contract.MessageResponse](ctx, c.nodes, contract.Broker_Fetch_FullMethodName, request, repeatable)
 	if err != nil {
 		return Message{}, err
 	}
 	return messageOf(response), nil
 }
 
-// call sends a request to one node after another until a node answers or refuses, or the time is over. The function next
-// returns the node to try.
-func call[T any](ctx context.Context, c *Client, next func() *node, ask func(context.Context, *node) (T, error)) (T, error) {
-	retries := newRetries(c.nodes.count())
-	for {
-		node := next()
-		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-		answer, err := ask(attempt, node)
-		cancel()
-		if err == nil {
-			return answer, nil
-		}
-		failure := errorOf(err, node.address)
-		if failure.isOutage() {
-			c.nodes.leave(node)
-		}
-		if err := retries.wait(ctx, failure); err != nil {
-			return answer, err
-		}
-	}
+// Reach says how many subscriptions got a broadcast, and how many nodes could not pass it to theirs.
+type Reach struct{ Subscriptions, UnreachableNodes int }
+
+// Broadcast delivers a message at most once to the current subscribers on all nodes. It stores nothing.
+func (c *Client) Broadcast(ctx context.Context, subject string, body []byte, options ...PublishOption) (Reach, error) {
+	request := c.request(ctx, subject, body, options)
+	response, err := call[contract.BroadcastResponse](ctx, c.nodes, contract.Broker_Broadcast_FullMethodName, request, atMostOnce)
+	return Reach{int(response.GetReached()), int(response.GetUnreachableNodes())}, err
+}
+
+// Reserve reserves 1 to 1,000,000 ids that will never have a message, and returns the last of them.
+func (c *Client) Reserve(ctx context.Context, subject string, count int32) (int64, error) {
+	request := &contract.IncIdxRequest{Subject: subject, Count: count}
+	response, err := call[contract.IncIdxResponse](ctx, c.nodes, contract.Broker_IncIdx_FullMethodName, request, atMostOnce)
+	return response.GetNewIdx(), err
 }

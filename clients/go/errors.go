@@ -3,6 +3,7 @@ package raftbroker
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -54,10 +55,7 @@ func ReasonOf(err error) string {
 }
 
 func (e *Error) Error() string {
-	if e.Reason == "" {
-		return fmt.Sprintf("%s: %s said: %s", e.Code, e.Node, e.Message)
-	}
-	return fmt.Sprintf("%s %s: %s", e.Code, e.Reason, e.Message)
+	return fmt.Sprintf("%s: %s: %s", e.Node, strings.TrimSpace(e.Code.String()+" "+e.Reason), e.Message)
 }
 
 // Unwrap returns gRPC's error, or the context's error if the context ended the call.

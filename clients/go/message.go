@@ -36,8 +36,6 @@ func messageOf(response *contract.MessageResponse) Message {
 // Start is where a subscription starts. The zero value is [FromNow].
 type Start struct {
 	request func(*contract.SubscribeRequest)
-	// nextID is the first id wanted; 0 while it is not known.
-	nextID int64
 }
 
 // FromNow starts with the first message published after the subscription is in place.
@@ -52,7 +50,7 @@ func FromEarliest() Start {
 
 // FromID starts with the first message whose id is at least this one. To resume in another process, use the last id + 1.
 func FromID(id int64) Start {
-	return Start{nextID: id, request: func(request *contract.SubscribeRequest) {
+	return Start{request: func(request *contract.SubscribeRequest) {
 		request.Start = &contract.SubscribeRequest_FromId{FromId: id}
 	}}
 }
@@ -72,10 +70,14 @@ func (s Start) requestFor(subject string) *contract.SubscribeRequest {
 	return request
 }
 
-// after returns where to resume after everything up to this id was delivered.
-func (s Start) after(id int64) Start {
-	if id < s.nextID {
-		return s
+// after returns where to resume after this frame.
+func (s Start) after(frame *contract.MessageResponse) Start {
+	switch {
+	case frame.GetId() != 0:
+		return FromID(frame.GetId() + 1)
+	case frame.GetProgress() != nil && s.request == nil:
+		// "Now" would be later after a break. All other starts keep their meaning.
+		return FromID(frame.GetProgress().GetHeadId() + 1)
 	}
-	return FromID(id + 1)
+	return s
 }

@@ -1,30 +1,51 @@
 package raftbroker
 
 import (
+	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
-
-	"raftbroker.org/raftbroker/contract"
 )
+
+const defaultTimeout = 30 * time.Second
 
 // nodes are the nodes that a client knows. All calls use one node until it fails, then the next one. Only publishes go to the
 // leader if a node names it.
 type nodes struct {
+	timeout time.Duration
+	observe func(Event)
+	// answered is whether any node has ever answered, which shows that the addresses are right.
+	answered atomic.Bool
+	closed   atomic.Bool
+
 	mutex sync.Mutex
 	// all is in the order in which to try them: a node that fails becomes the last one.
 	all    []*node
 	leader *node
 }
 
-// node is one node and the connection to it.
-type node struct {
-	address    string
-	connection *grpc.ClientConn
-	broker     contract.BrokerClient
+func newNodes(config Config) (*nodes, error) {
+	if len(config.Addresses) == 0 {
+		return nil, errors.New("no address of a node; give at least one HOST:PORT")
+	}
+	if config.Timeout < 0 {
+		return nil, fmt.Errorf("the timeout is %s; it must not be negative", config.Timeout)
+	}
+	n := &nodes{timeout: cmp.Or(config.Timeout, defaultTimeout), observe: config.Observe}
+	for _, address := range config.Addresses {
+		node, err := newNode(address, config)
+		if err != nil {
+			return nil, errors.Join(err, n.close())
+		}
+		n.all = append(n.all, node)
+	}
+	return n, nil
 }
 
 func (n *nodes) count() int {
@@ -68,6 +89,30 @@ func (n *nodes) follow(address string) bool {
 	return true
 }
 
+// report learns from an event at a node, and passes it to the observer.
+func (n *nodes) report(node *node, event Event) {
+	if event.Err == nil || event.Err.Reason != "" {
+		n.answered.Store(true)
+	}
+	if event.Err != nil && event.Err.isOutage() {
+		n.leave(node)
+	}
+	if n.observe != nil {
+		event.Node = node.address
+		n.observe(event)
+	}
+}
+
+// failed converts an error of gRPC, and reports it unless the caller has cancelled the call.
+func (n *nodes) failed(ctx context.Context, node *node, event Event, err error) *Error {
+	event.Err = errorOf(err, node.address)
+	event.Err.cause = cmp.Or(ctx.Err(), err)
+	if !errors.Is(ctx.Err(), context.Canceled) && !n.closed.Load() {
+		n.report(node, event)
+	}
+	return event.Err
+}
+
 // leave tries all other nodes before this one.
 func (n *nodes) leave(failed *node) {
 	n.mutex.Lock()
@@ -79,6 +124,9 @@ func (n *nodes) leave(failed *node) {
 }
 
 func (n *nodes) close() error {
+	if n.closed.Swap(true) {
+		return nil
+	}
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	var failures []error

@@ -25,6 +25,8 @@ const (
 	frameBytes = 512 << 10
 	// leastBytes is the size that smaller messages count as, which limits the window to 5,120 messages and a frame to 256.
 	leastBytes = 2 << 10
+
+	streamMethod = "PublishStream"
 )
 
 var (
@@ -88,7 +90,7 @@ func (p *Publisher) Close() {
 // Publish publishes one message without waiting for the answer. It blocks only while 10 MiB or 5,120 messages are unanswered,
 // at most until ctx ends. Do not change the body before the answer.
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
-	message := &Pending{request: p.client.publishRequest(subject, body, options), answered: make(chan struct{})}
+	message := &Pending{request: p.client.keyed(p.client.request(ctx, subject, body, options)), answered: make(chan struct{})}
 	if err := p.admit(ctx, message); err != nil {
 		message.answer(0, err)
 	} else {
@@ -114,7 +116,7 @@ func (p *Publisher) admit(ctx context.Context, message *Pending) error {
 		p.window.Release(message.bytes)
 		return errors.New("the publisher is closed")
 	}
-	message.giveUpAt = time.Now().Add(patience)
+	message.giveUpAt = time.Now().Add(p.client.nodes.timeout)
 	return nil
 }
 
@@ -130,7 +132,7 @@ func (p *Publisher) add(messages ...*Pending) {
 
 // run opens one stream after another while there are messages to send.
 func (p *Publisher) run() {
-	retries := newRetries(p.client.nodes.count())
+	retries := newRetries(p.client.nodes)
 	for p.awaitUnsent(p.ctx) {
 		node := p.client.nodes.toPublishAt()
 		began := time.Now()
@@ -138,19 +140,18 @@ func (p *Publisher) run() {
 		if errors.Is(err, errMoved) {
 			continue
 		}
-		failure := errorOf(err, node.address)
-		if p.ctx.Err() != nil {
-			return
-		}
-		if failure.isOutage() {
-			p.client.nodes.leave(node)
-		}
-		p.takeBack(failure)
-		if time.Since(began) > longestPause {
+		failure := p.client.nodes.failed(p.ctx, node, Event{Method: streamMethod}, err)
+		if p.client.nodes.answered.Load() && time.Since(began) > longestPause {
 			// The stream lasted longer than any pause, so the next attempt may follow at once.
-			retries = newRetries(p.client.nodes.count())
+			retries = newRetries(p.client.nodes)
 		}
-		time.Sleep(retries.pauseAfter(failure))
+		pause := retries.pauseAfter(failure)
+		hopeless := retries.isHopeless()
+		p.takeBack(failure, hopeless)
+		if hopeless {
+			retries = newRetries(p.client.nodes)
+		}
+		time.Sleep(pause)
 	}
 }
 
@@ -158,7 +159,7 @@ func (p *Publisher) run() {
 func (p *Publisher) publishAt(node *node) error {
 	ctx, cancel := context.WithCancelCause(p.ctx)
 	p.mutex.Lock()
-	p.silence = time.AfterFunc(attemptTimeout, func() { cancel(errSilent) })
+	p.silence = time.AfterFunc(min(attemptTimeout, p.client.nodes.timeout), func() { cancel(errSilent) })
 	p.mutex.Unlock()
 	var sender sync.WaitGroup
 	stream, err := node.broker.PublishStream(ctx)
@@ -195,6 +196,7 @@ func (p *Publisher) receive(stream contract.Broker_PublishStreamClient, node *no
 		if err != nil {
 			return err
 		}
+		p.client.nodes.report(node, Event{Method: streamMethod, Count: len(response.GetResults())})
 		if err := p.settle(response.GetResults(), node); err != nil {
 			return err
 		}
@@ -257,7 +259,7 @@ func (p *Publisher) nextFrame() *contract.PublishStreamRequest {
 // watch restarts the timer that ends the stream if answers are missing for too long.
 func (p *Publisher) watch() {
 	if p.sent > 0 {
-		p.silence.Reset(attemptTimeout)
+		p.silence.Reset(min(attemptTimeout, p.client.nodes.timeout))
 	} else {
 		p.silence.Stop()
 	}
@@ -300,7 +302,7 @@ func (p *Publisher) settle(results []*contract.PublishResult, node *node) error 
 }
 
 // takeBack prepares all unanswered messages to be sent again, except those that have failed.
-func (p *Publisher) takeBack(failure *Error) {
+func (p *Publisher) takeBack(failure *Error, hopeless bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.sent = 0
@@ -311,7 +313,7 @@ func (p *Publisher) takeBack(failure *Error) {
 		return
 	}
 	p.unanswered = slices.DeleteFunc(p.unanswered, func(message *Pending) bool {
-		overdue := message.isOverdue()
+		overdue := hopeless || message.isOverdue()
 		if overdue {
 			p.answer(message, 0, failure)
 		}

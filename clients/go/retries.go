@@ -4,11 +4,11 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"google.golang.org/grpc/codes"
 )
 
 const (
-	// patience is how long a call, or a subscription that has lost its node, searches for a node that can serve it.
-	patience     = 30 * time.Second
 	firstPause   = 100 * time.Millisecond
 	longestPause = time.Second
 )
@@ -16,31 +16,38 @@ const (
 // retries decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a
 // pause. The pauses between rounds grow.
 type retries struct {
-	nodes    int
+	nodes    *nodes
 	failures int
+	// absences counts the attempts that found no node.
+	absences int
 	pause    time.Duration
 	giveUpAt time.Time
 }
 
-func newRetries(nodes int) *retries {
-	return &retries{nodes: nodes, pause: firstPause, giveUpAt: time.Now().Add(patience)}
+func newRetries(nodes *nodes) *retries {
+	return &retries{nodes: nodes, pause: firstPause, giveUpAt: time.Now().Add(nodes.timeout)}
+}
+
+func (r *retries) left() time.Duration { return time.Until(r.giveUpAt) }
+
+// isHopeless returns whether the client is closed, or its addresses are probably wrong.
+func (r *retries) isHopeless() bool {
+	return r.nodes.closed.Load() || (!r.nodes.answered.Load() && r.absences == r.failures && r.absences >= r.nodes.count())
 }
 
 // wait returns nil when it is time for the next attempt, or the final error if there is none.
 func (r *retries) wait(ctx context.Context, failure *Error) error {
-	if ctx.Err() != nil {
-		failure.cause = ctx.Err()
-		return failure
-	}
-	if !failure.isTransient() || time.Now().After(r.giveUpAt) {
+	pause := r.pauseAfter(failure)
+	if ctx.Err() != nil || !failure.isTransient() || r.isHopeless() || pause >= r.left() {
 		return failure
 	}
 	select {
-	case <-time.After(r.pauseAfter(failure)):
+	case <-time.After(pause):
 		return nil
 	case <-ctx.Done():
-		failure.cause = ctx.Err()
-		return failure
+		ended := *failure // the observer may still read the original
+		ended.cause = ctx.Err()
+		return &ended
 	}
 }
 
@@ -50,7 +57,10 @@ func (r *retries) pauseAfter(failure *Error) time.Duration {
 		return failure.RetryAfter
 	}
 	r.failures++
-	if r.failures%r.nodes != 0 {
+	if failure.Code == codes.Unavailable {
+		r.absences++
+	}
+	if r.failures%r.nodes.count() != 0 {
 		return 0
 	}
 	// The random part prevents all clients of a failed node from trying again at the same moment.

@@ -9,7 +9,11 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"raftbroker.org/raftbroker/contract"
 )
+
+const subscribeMethod = "SubscribeBatches"
 
 // silence is how long a node may send nothing. After all messages were sent, a progress frame comes at least every 10 s.
 const silence = 25 * time.Second
@@ -17,9 +21,18 @@ const silence = 25 * time.Second
 // errStopped means that the caller has left the loop.
 var errStopped = errors.New("stopped")
 
+// SubscribeOption sets an option of a subscription.
+type SubscribeOption func(*subscription)
+
+// OnProgress calls a function, between the messages, when everything up to the subject's highest id was delivered, and then at
+// least every 10 s. The first call shows that the subscription is in place.
+func OnProgress(onProgress func(headID int64)) SubscribeOption {
+	return func(s *subscription) { s.onProgress = onProgress }
+}
+
 // Subscribe returns the messages of a subject in id order, without gaps or duplicates, until the caller leaves the loop. If its
 // node fails, it resumes at the next node after the last message delivered. The loop ends with an error if ctx ends, if a node
-// refuses the subscription, or if no node accepts it for 30 s:
+// refuses the subscription, or if no node accepts it within the timeout:
 //
 //	for message, err := range client.Subscribe(ctx, "orders", raftbroker.FromEarliest()) {
 //		if err != nil {
@@ -27,24 +40,19 @@ var errStopped = errors.New("stopped")
 //		}
 //		// A slow loop slows the subscription down, and uses no memory here or at the node.
 //	}
-func (c *Client) Subscribe(ctx context.Context, subject string, start Start) iter.Seq2[Message, error] {
+func (c *Client) Subscribe(ctx context.Context, subject string, start Start, options ...SubscribeOption) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
-		retries := newRetries(c.nodes.count())
+		s := subscription{nodes: c.nodes, subject: subject, next: start, retries: newRetries(c.nodes), onProgress: func(int64) {}}
+		for _, option := range options {
+			option(&s)
+		}
 		for {
-			subscription := subscription{node: c.nodes.current(), subject: subject, next: start}
-			err := subscription.follow(ctx, func(message Message) bool { return yield(message, nil) })
+			node := c.nodes.current()
+			err := s.follow(ctx, node, func(message Message) bool { return yield(message, nil) })
 			if errors.Is(err, errStopped) {
 				return
 			}
-			if subscription.served {
-				retries = newRetries(c.nodes.count())
-			}
-			start = subscription.next
-			failure := errorOf(err, subscription.node.address)
-			if failure.isOutage() {
-				c.nodes.leave(subscription.node)
-			}
-			if err := retries.wait(ctx, failure); err != nil {
+			if err := s.retries.wait(ctx, c.nodes.failed(ctx, node, Event{Method: subscribeMethod}, err)); err != nil {
 				yield(Message{}, err)
 				return
 			}
@@ -52,23 +60,32 @@ func (c *Client) Subscribe(ctx context.Context, subject string, start Start) ite
 	}
 }
 
-// subscription is one stream from one node.
+// subscription is a series of streams, each from one node.
 type subscription struct {
-	node    *node
-	subject string
+	nodes      *nodes
+	subject    string
+	onProgress func(int64)
 	// next is where to resume; it advances with each message delivered.
-	next Start
-	// served is whether the node has sent anything. If so, a later failure is a new outage, with new retries.
-	served bool
+	next    Start
+	retries *retries
 }
 
 // follow delivers messages until the stream breaks, and returns the reason; errStopped if the caller has left the loop.
-func (s *subscription) follow(ctx context.Context, deliver func(Message) bool) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	watchdog := time.AfterFunc(attemptTimeout, cancel)
-	defer watchdog.Stop()
-	stream, err := s.node.broker.Subscribe(ctx, s.next.requestFor(s.subject))
+func (s *subscription) follow(ctx context.Context, node *node, deliver func(Message) bool) (err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	watchdog := time.AfterFunc(min(attemptTimeout, s.retries.left()), func() { cancel(errSilent) })
+	served := false
+	defer func() {
+		watchdog.Stop()
+		cancel(nil)
+		if status.Code(err) == codes.Canceled && errors.Is(context.Cause(ctx), errSilent) {
+			err = errSilent
+		}
+		if served {
+			s.retries = newRetries(s.nodes) // this is a new outage
+		}
+	}()
+	stream, err := node.broker.SubscribeBatches(ctx, s.next.requestFor(s.subject))
 	if err != nil {
 		return err
 	}
@@ -78,7 +95,7 @@ func (s *subscription) follow(ctx context.Context, deliver func(Message) bool) e
 	}
 	for {
 		watchdog.Reset(silence)
-		frame, err := stream.Recv()
+		batch, err := stream.Recv()
 		// The time that the caller needs for a message does not count as silence of the node.
 		watchdog.Stop()
 		if errors.Is(err, io.EOF) {
@@ -87,17 +104,24 @@ func (s *subscription) follow(ctx context.Context, deliver func(Message) bool) e
 		if err != nil {
 			return err
 		}
-		s.served = true
-		if progress := frame.GetProgress(); progress != nil {
-			// Everything up to the head was sent. This gives the position even if no message has been delivered yet.
-			s.next = s.next.after(progress.GetHeadId())
-			continue
-		}
-		if frame.GetId() != 0 {
-			s.next = s.next.after(frame.GetId())
-		}
-		if !deliver(messageOf(frame)) {
-			return errStopped
+		served = true
+		s.nodes.report(node, Event{Method: subscribeMethod, Count: countMessages(batch)})
+		for _, frame := range batch.GetMessages() {
+			s.next = s.next.after(frame)
+			if progress := frame.GetProgress(); progress != nil {
+				s.onProgress(progress.GetHeadId())
+			} else if !deliver(messageOf(frame)) {
+				return errStopped
+			}
 		}
 	}
+}
+
+func countMessages(batch *contract.MessageBatch) (count int) {
+	for _, frame := range batch.GetMessages() {
+		if frame.GetProgress() == nil {
+			count++
+		}
+	}
+	return count
 }

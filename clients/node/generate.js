@@ -1,4 +1,4 @@
-// Generates src/contract from broker.proto and its imports. buf compiles the files of one directory, so this script first
+// Generates src/contract from the contract and its imports. buf compiles the files of one directory, so this script first
 // copies them there.
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync } from "node:fs";
@@ -10,6 +10,7 @@ const INPUT = "build/proto";
 const OUTPUT = "src/contract";
 
 const sources = {
+  "admin.proto": CONTRACT,
   "broker.proto": CONTRACT,
   "google/rpc/error_details.proto": GOOGLE,
   "google/rpc/status.proto": GOOGLE,
@@ -23,21 +24,9 @@ for (const [file, from] of Object.entries(sources)) {
   cpSync(join(from, file), join(INPUT, file));
 }
 const plugin = {
-  local: "node_modules/.bin/protoc-gen-ts_proto",
+  local: "node_modules/.bin/protoc-gen-es",
   out: OUTPUT,
-  include_wkt: true,
-  include_imports: true,
-  opt: [
-    "env=node",
-    "outputServices=grpc-js",
-    "outputJsonMethods=false",
-    "esModuleInterop=true",
-    "importSuffix=.js",
-    "oneof=unions-value",
-    // Reading an id above 2^53 would fail. Reaching it takes 285 years at a million messages a second.
-    "forceLong=number",
-    "useExactTypes=false",
-  ],
+  opt: ["target=ts", "import_extension=js"],
 };
 execFileSync(
   "node_modules/.bin/buf",

@@ -1,40 +1,22 @@
-import {
-  FetchRequest,
-  type MessageResponse,
-  PublishRequest,
-  type PublishResponse,
-} from "./contract/broker.js";
-import { BrokerError } from "./errors.js";
-import { OwnKeys } from "./keys.js";
-import { type Message, messageOf, type Start, startAfter } from "./message.js";
-import { type Node, Nodes } from "./nodes.js";
-import { Publisher } from "./publisher.js";
-import { Retries } from "./retries.js";
-
-export interface PublishOptions {
-  /**
-   * The idempotency key. All publishes with the same key happen once, even from different processes, so use something that
-   * identifies the message in your own data. Without a key, the client generates one, which covers only its own attempts.
-   */
-  readonly key?: string;
-  /** Delivered with the message unchanged. */
-  readonly headers?: Readonly<Record<string, string>>;
-  /** After how many seconds the message becomes unreadable; 0: never. */
-  readonly expirationSeconds?: number;
-}
+import { batches, call } from "./calls.js";
+import { Broker } from "./contract/broker_pb.js";
+import { type Message, messageOf, numberOf, type Reach, type Start } from "./message.js";
+import { type Connector, Nodes } from "./nodes.js";
+import type { CallOptions, ClientOptions, PublishOptions, SubscribeOptions } from "./options.js";
+import { Requests } from "./requests.js";
 
 /**
- * The client of a RaftBroker cluster. It uses one node until that fails, then the next one. Only publishes go to the leader if a
- * node names it. It connects on first use and tries the addresses in the given order. If you run many clients, shuffle the
- * addresses to spread the load.
+ * What the clients for Node.js and for browsers share. A client connects on first use, and uses one node until that fails, then
+ * the next one. If you run many clients, shuffle the addresses to spread the load. Until a node has answered once, a call fails
+ * as soon as no address accepts a connection. Later, calls wait for the nodes to return.
  */
-export class Client {
-  private readonly nodes: Nodes;
-  private readonly keys = new OwnKeys();
+export abstract class CommonClient {
+  protected readonly nodes: Nodes;
+  protected readonly requests: Requests;
 
-  /** @param addresses host:port of each node */
-  constructor(addresses: readonly string[]) {
-    this.nodes = new Nodes(addresses);
+  constructor(addresses: readonly string[], options: ClientOptions, connector: Connector) {
+    this.nodes = new Nodes(addresses, options, connector);
+    this.requests = new Requests(options.inject);
   }
 
   /** Ends all calls and connections. */
@@ -43,126 +25,94 @@ export class Client {
   }
 
   /**
-   * Publishes one message and resolves to its id, once a majority of the replicas have it on disk. Until then, it repeats the
-   * call, also at other nodes, for up to PATIENCE_MILLIS. If `mayHaveHappened` is true for the error, the message may or may
-   * not have been published; publish it again with the same key to be certain.
+   * Publishes one message and resolves to its id, once a majority of the replicas have it on disk. It repeats the call, also at
+   * other nodes, until the timeout. If `mayHaveHappened` is true for the error, the message may or may not have been published;
+   * publish it again with the same key to be certain.
    */
   async publish(
     subject: string,
     body: Uint8Array | string,
-    options: PublishOptions = {},
+    options: PublishOptions & CallOptions = {},
   ): Promise<number> {
-    const request = this.publishRequest(subject, body, options);
-    const response = await this.call(
-      () => this.nodes.toPublishAt,
-      (node) =>
-        node.ask<PublishResponse>((metadata, callOptions, answer) =>
-          node.broker.publish(request, metadata, callOptions, answer),
-        ),
-    );
-    this.nodes.follow(response.leader);
-    return response.id;
-  }
-
-  /** Returns a stream for many publishes, more than some hundred a second. Close it before the client. */
-  publisher(): Publisher {
-    return new Publisher(this.nodes, (subject, body, options) =>
-      this.publishRequest(subject, body, options),
-    );
+    const request = this.requests.build(subject, body, options);
+    const { id, leader } = await call(this.nodes, Broker.method.publish, request, options);
+    this.nodes.follow(leader);
+    return numberOf(id);
   }
 
   /** Resolves to one message. It finds every message whose publish has resolved, at any node. */
-  async fetch(subject: string, id: number): Promise<Message> {
-    const request = FetchRequest.create({ subject, id });
-    const response = await this.call(
-      () => this.nodes.current,
-      (node) =>
-        node.ask<MessageResponse>((metadata, callOptions, answer) =>
-          node.broker.fetch(request, metadata, callOptions, answer),
-        ),
-    );
-    return messageOf(response);
+  async fetch(subject: string, id: number, options: CallOptions = {}): Promise<Message> {
+    const request = { subject, id: BigInt(id) };
+    return messageOf(await call(this.nodes, Broker.method.fetch, request, options));
+  }
+
+  /** Delivers a message at most once to the current subscribers on all nodes. It stores nothing. */
+  async broadcast(
+    subject: string,
+    body: Uint8Array | string,
+    options: Pick<PublishOptions, "headers"> & CallOptions = {},
+  ): Promise<Reach> {
+    const request = this.requests.build(subject, body, options);
+    const answer = await call(this.nodes, Broker.method.broadcast, request, {
+      ...options,
+      once: true,
+    });
+    return { subscriptions: answer.reached, unreachableNodes: answer.unreachableNodes };
+  }
+
+  /** Reserves 1 to 1,000,000 ids that will never have a message, and resolves to the last of them. */
+  async reserve(subject: string, count: number, { signal }: CallOptions = {}): Promise<number> {
+    const request = { subject, count };
+    const answer = await call(this.nodes, Broker.method.incIdx, request, { signal, once: true });
+    return numberOf(answer.newIdx);
   }
 
   /**
-   * Yields the messages of a subject in id order, without gaps or duplicates. If its node fails, it resumes at the next node
-   * after the last message yielded. It ends only with an error: the signal's reason if the signal aborts it, or a BrokerError
-   * if a node refuses the subscription or no node accepts it for PATIENCE_MILLIS:
+   * Yields the messages of a subject in id order, without gaps or duplicates, until `break` or `return()`. If its node fails, it
+   * resumes at the next node. It throws a BrokerError if a node refuses the subscription or none accepts it within the timeout:
    *
    *     for await (const message of client.subscribe("orders", "earliest")) {
    *       // A slow loop slows the subscription down, and uses no memory here or at the node.
    *     }
    */
-  async *subscribe(
+  subscribe(
     subject: string,
     start: Start = "now",
-    signal?: AbortSignal,
-  ): AsyncGenerator<Message, void, undefined> {
-    let retries = new Retries(this.nodes.count);
-    for (;;) {
-      const node = this.nodes.current;
-      let served = false;
-      try {
-        for await (const frame of node.frames(subject, start, signal)) {
-          served = true;
-          if (frame.progress !== undefined) {
-            // Everything up to the head was sent. This gives the position even if no message has been yielded yet.
-            start = startAfter(start, frame.progress.headId);
-            continue;
-          }
-          if (frame.id !== 0) {
-            start = startAfter(start, frame.id);
-          }
-          yield messageOf(frame);
-        }
-      } catch (failure) {
-        if (served) {
-          retries = new Retries(this.nodes.count);
-        }
-        await this.recover(node, failure, retries, signal);
-      }
-    }
+    options: SubscribeOptions = {},
+  ): AsyncGenerator<Message, void> {
+    const returned = new AbortController();
+    const messages = this.messages(subject, start, options, returned.signal);
+    // A generator's own return() waits for the next message, which may never come.
+    const finish = messages.return.bind(messages);
+    messages.return = (value) => {
+      returned.abort();
+      return finish(value);
+    };
+    return messages;
   }
 
-  private publishRequest(
+  private async *messages(
     subject: string,
-    body: Uint8Array | string,
-    options: PublishOptions,
-  ): PublishRequest {
-    return PublishRequest.create({
-      subject,
-      body: Buffer.from(body),
-      idempotencyKey: options.key ?? this.keys.next(),
-      headers: options.headers ?? {},
-      expirationSeconds: options.expirationSeconds ?? 0,
-    });
-  }
-
-  /** Sends a request to one node after another until a node answers or refuses, or the time is over. */
-  private async call<T>(next: () => Node, ask: (node: Node) => Promise<T>): Promise<T> {
-    const retries = new Retries(this.nodes.count);
-    for (;;) {
-      const node = next();
-      try {
-        return await ask(node);
-      } catch (failure) {
-        await this.recover(node, failure, retries);
+    start: Start,
+    { signal, onProgress }: SubscribeOptions,
+    returned: AbortSignal,
+  ): AsyncGenerator<Message, void> {
+    const ended = signal === undefined ? returned : AbortSignal.any([signal, returned]);
+    try {
+      for await (const frames of batches(this.nodes, subject, start, ended)) {
+        for (const frame of frames) {
+          ended.throwIfAborted();
+          if (frame.progress === undefined) {
+            yield messageOf(frame);
+          } else {
+            onProgress?.(numberOf(frame.progress.headId));
+          }
+        }
+      }
+    } catch (failure) {
+      if (failure !== returned.reason) {
+        throw failure;
       }
     }
-  }
-
-  private async recover(
-    node: Node,
-    failure: unknown,
-    retries: Retries,
-    signal?: AbortSignal,
-  ): Promise<void> {
-    if (!(failure instanceof BrokerError)) {
-      throw failure;
-    }
-    if (failure.isOutage) {
-      this.nodes.leave(node);
-    }
-    await retries.wait(failure, signal);
   }
 }

@@ -1,9 +1,6 @@
-import { type ServiceError, status } from "@grpc/grpc-js";
-import { ErrorInfo, RetryInfo } from "./contract/google/rpc/error_details.js";
-import { Status } from "./contract/google/rpc/status.js";
-
-const ERROR_INFO = "type.googleapis.com/google.rpc.ErrorInfo";
-const RETRY_INFO = "type.googleapis.com/google.rpc.RetryInfo";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { ErrorInfoSchema, RetryInfoSchema } from "./contract/google/rpc/error_details_pb.js";
+import type { Status } from "./contract/google/rpc/status_pb.js";
 
 /** A failed call: a node refused it, or no node answered in time. */
 export class BrokerError extends Error {
@@ -15,37 +12,46 @@ export class BrokerError extends Error {
   /** How many milliseconds the node wants the client to wait before it repeats the call; 0 if it gave no time. */
   readonly retryAfterMillis: number;
 
-  private constructor(
+  /** The gRPC status code. */
+  readonly code: Code;
+
+  constructor(
     /** The address of the node that was called last. */
     readonly node: string,
-    /** The gRPC status code. */
-    readonly code: status,
-    text: string,
-    details: Details,
-    cause?: unknown,
+    cause: ConnectError,
   ) {
-    const what =
-      details.reason === "" ? `${status[code]}: ${node} said` : `${status[code]} ${details.reason}`;
-    super(`${what}: ${text}`, { cause });
-    this.reason = details.reason;
-    this.metadata = details.metadata;
-    this.retryAfterMillis = details.retryAfterMillis;
+    const [info] = cause.findDetails(ErrorInfoSchema);
+    const [retry] = cause.findDetails(RetryInfoSchema);
+    const reason = info?.reason ?? "";
+    const kind = `${nameOf(cause.code)} ${reason}`.trim();
+    super(`${node}: ${kind}: ${cause.rawMessage}`, { cause: cause.cause });
+    this.code = cause.code;
+    this.reason = reason;
+    this.metadata = info?.metadata ?? {};
+    this.retryAfterMillis =
+      Number(retry?.retryDelay?.seconds ?? 0n) * 1000 + (retry?.retryDelay?.nanos ?? 0) / 1e6;
   }
 
-  static of(error: ServiceError, node: string): BrokerError {
-    const [answer] = error.metadata.get("grpc-status-details-bin");
-    const details = answer instanceof Buffer ? Status.decode(answer).details : [];
-    return new BrokerError(node, error.code, error.details, read(details), error);
+  /** Converts a failure of the transport. If the node has sent no status, the connection has failed. */
+  static of(error: ConnectError, node: string): BrokerError {
+    const refused =
+      error.metadata.has("grpc-status") ||
+      error.code === Code.Unauthenticated ||
+      error.code === Code.PermissionDenied;
+    return new BrokerError(
+      node,
+      refused ? error : new ConnectError(error.rawMessage, Code.Unavailable, {}, [], error),
+    );
   }
 
   /** Converts the refusal of a single message on a stream. */
-  static refusal(answer: Status, node: string): BrokerError {
-    return new BrokerError(node, answer.code, answer.message, read(answer.details));
-  }
-
-  /** Returns the error for a node that ended a stream or became silent. */
-  static outage(node: string, text: string): BrokerError {
-    return new BrokerError(node, status.UNAVAILABLE, text, read([]));
+  static refusal(status: Status, node: string): BrokerError {
+    const error = new ConnectError(status.message, status.code);
+    error.details = status.details.map(({ typeUrl, value }) => ({
+      type: typeUrl.replace(/.*\//, ""),
+      value,
+    }));
+    return new BrokerError(node, error);
   }
 
   /** Whether the message may have been published despite the error. */
@@ -58,35 +64,21 @@ export class BrokerError extends Error {
    */
   get isOutage(): boolean {
     return (
-      this.code === status.UNAVAILABLE ||
-      this.code === status.DEADLINE_EXCEEDED ||
-      this.code === status.CANCELLED
+      this.code === Code.Unavailable ||
+      this.code === Code.DeadlineExceeded ||
+      this.code === Code.Canceled
     );
   }
 
   /** Whether the same call may succeed later. */
   get isTransient(): boolean {
-    return this.isOutage || (this.code === status.RESOURCE_EXHAUSTED && this.retryAfterMillis > 0);
+    return this.isOutage || (this.code === Code.ResourceExhausted && this.retryAfterMillis > 0);
   }
 }
 
-interface Details {
-  reason: string;
-  metadata: Record<string, string>;
-  retryAfterMillis: number;
-}
-
-function read(details: Status["details"]): Details {
-  const read: Details = { reason: "", metadata: {}, retryAfterMillis: 0 };
-  for (const detail of details) {
-    if (detail.typeUrl === ERROR_INFO) {
-      const info = ErrorInfo.decode(detail.value);
-      read.reason = info.reason;
-      read.metadata = info.metadata;
-    } else if (detail.typeUrl === RETRY_INFO) {
-      const delay = RetryInfo.decode(detail.value).retryDelay;
-      read.retryAfterMillis = (delay?.seconds ?? 0) * 1000 + (delay?.nanos ?? 0) / 1e6;
-    }
-  }
-  return read;
+/** Returns the name as gRPC writes it, for example INVALID_ARGUMENT. */
+function nameOf(code: Code): string {
+  return code === Code.Canceled
+    ? "CANCELLED"
+    : Code[code].replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
 }

@@ -1,11 +1,66 @@
-/**
- * A small client of RaftBroker. It publishes each message once, subscribes without gaps or duplicates, and fetches messages. It
- * works while any node of the cluster can be reached.
- *
- * For other methods (PublishBatch, SubscribeBatches, Broadcast, IncIdx), use the generated clients in raftbroker/contract. They
- * do not need this one.
- */
-export { Client, type PublishOptions } from "./client.js";
+import type { Interceptor } from "@connectrpc/connect";
+import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import { CommonClient } from "./client.js";
+import type { Node } from "./nodes.js";
+import type { ClientOptions } from "./options.js";
+import { Publisher } from "./publisher.js";
+import { Subjects } from "./subjects.js";
+
+export { Code } from "@connectrpc/connect";
 export { BrokerError } from "./errors.js";
-export { type Message, type Start } from "./message.js";
-export { type Publisher } from "./publisher.js";
+export type { Message, Reach, Start } from "./message.js";
+export type * from "./options.js";
+export { newKey } from "./requests.js";
+export type { SubjectDescription } from "./contract/admin_pb.js";
+export type { SubjectSettings } from "./subjects.js";
+export type { Publisher, Subjects };
+
+/** The contents of PEM files. Without `ca`, the client trusts the authorities that Node.js trusts. */
+export interface Tls {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** The client of a RaftBroker cluster in Node.js. */
+export class Client extends CommonClient {
+  readonly subjects = new Subjects(this.nodes);
+
+  /** @param addresses host:port of each node */
+  constructor(addresses: readonly string[], options: ClientOptions & { readonly tls?: Tls } = {}) {
+    super(addresses, options, (address, interceptors) => node(address, interceptors, options.tls));
+  }
+
+  /** Returns a stream for many publishes, more than some hundred a second. Close it before the client. */
+  publisher(): Publisher {
+    return new Publisher(this.nodes, this.requests);
+  }
+}
+
+// Nodes disconnect clients that ping more often than every 10 s.
+const KEEPALIVE = { pingIntervalMs: 20_000, pingTimeoutMs: 5_000 };
+
+function node(address: string, interceptors: Interceptor[], tls: Tls | undefined): Node {
+  if (!/^(\[\S+]|[^:\s/,]+):\d{1,5}$/.test(address)) {
+    throw new TypeError(`"${address}" is not HOST:PORT; give each address separately`);
+  }
+  const baseUrl = `${tls === undefined ? "http" : "https"}://${address}`;
+  const session = new Http2SessionManager(baseUrl, KEEPALIVE, tls);
+  return {
+    address,
+    transport: createGrpcTransport({ baseUrl, interceptors, sessionManager: session }),
+    isConnected() {
+      const state = session.state();
+      if (state === "closed" || state === "error") {
+        void session.connect();
+      }
+      return state === "open" || state === "idle";
+    },
+    async connect() {
+      if ((await session.connect()) === "error") {
+        throw session.error();
+      }
+    },
+    close: () => session.abort(),
+  };
+}

@@ -1,16 +1,27 @@
-import { type MessageResponse, SubscribeRequest } from "./contract/broker.js";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { MessageResponse, SubscribeRequestSchema } from "./contract/broker_pb.js";
+
+const UTF8 = new TextDecoder();
 
 /** One message of a subject. */
 export interface Message {
   /** The message's number in its subject, from 1. Broadcasts are not stored and have 0. */
   readonly id: number;
   readonly subject: string;
-  readonly body: Buffer;
+  readonly body: Uint8Array;
   readonly headers: Readonly<Record<string, string>>;
   /** When the broker accepted the message. */
   readonly publishedAt: Date;
   /** When the message becomes unreadable; undefined: never. */
   readonly expiresAt: Date | undefined;
+  /** Decodes the body as UTF-8. */
+  text(): string;
+}
+
+/** How many subscriptions got a broadcast, and how many nodes could not pass it to theirs. */
+export interface Reach {
+  readonly subscriptions: number;
+  readonly unreachableNodes: number;
 }
 
 /**
@@ -22,32 +33,53 @@ export type Start = "now" | "earliest" | { readonly id: number } | { readonly ti
 
 export function messageOf(response: MessageResponse): Message {
   return {
-    id: response.id,
+    id: numberOf(response.id),
     subject: response.subject,
     body: response.body,
+    text: () => UTF8.decode(response.body),
     headers: response.headers,
-    publishedAt: new Date(response.publishedAtMillis),
-    expiresAt: response.expiresAtMillis === 0 ? undefined : new Date(response.expiresAtMillis),
+    publishedAt: new Date(Number(response.publishedAtMillis)),
+    expiresAt:
+      response.expiresAtMillis === 0n ? undefined : new Date(Number(response.expiresAtMillis)),
   };
 }
 
-/** Returns where to resume after everything up to this id was delivered. */
-export function startAfter(start: Start, id: number): Start {
-  return typeof start === "object" && "id" in start && id < start.id ? start : { id: id + 1 };
+/** Converts an id to a number, which fits into JSON and URLs. Reaching 2^53 takes 285 years at a million messages a second. */
+export function numberOf(id: bigint): number {
+  if (id > BigInt(Number.MAX_SAFE_INTEGER)) {
+    throw new RangeError(
+      `id ${id} is above 2^53 - 1; use the generated client in raftbroker/contract`,
+    );
+  }
+  return Number(id);
 }
 
-export function subscribeRequest(subject: string, start: Start): SubscribeRequest {
-  return SubscribeRequest.create({ subject, progress: true, start: wireForm(start) });
+/** Returns where to resume after this frame. */
+export function startAfter(start: Start, frame: MessageResponse): Start {
+  if (frame.id !== 0n) {
+    return { id: numberOf(frame.id) + 1 };
+  }
+  // "Now" would be later after a break. All other starts keep their meaning.
+  return start === "now" && frame.progress ? { id: numberOf(frame.progress.headId) + 1 } : start;
 }
 
-function wireForm(start: Start): Exclude<SubscribeRequest["start"], undefined> | undefined {
+export function subscribeRequest(
+  subject: string,
+  start: Start,
+): MessageInitShape<typeof SubscribeRequestSchema> {
+  return { subject, progress: true, start: wireForm(start) };
+}
+
+type WireStart = NonNullable<MessageInitShape<typeof SubscribeRequestSchema>["start"]>;
+
+function wireForm(start: Start): WireStart {
   if (start === "now") {
-    return undefined;
+    return { case: undefined };
   }
   if (start === "earliest") {
-    return { $case: "fromEarliest", value: true };
+    return { case: "fromEarliest", value: true };
   }
   return "id" in start
-    ? { $case: "fromId", value: start.id }
-    : { $case: "fromTimeMillis", value: start.time.getTime() };
+    ? { case: "fromId", value: BigInt(start.id) }
+    : { case: "fromTimeMillis", value: BigInt(start.time.getTime()) };
 }

@@ -1,51 +1,52 @@
-import { once } from "node:events";
-import {
-  type CallOptions,
-  type ChannelOptions,
-  type ClientReadableStream,
-  type ClientUnaryCall,
-  connectivityState,
-  credentials,
-  Metadata,
-  type ServiceError,
-} from "@grpc/grpc-js";
-import { BrokerClient, type MessageResponse } from "./contract/broker.js";
-import { BrokerError } from "./errors.js";
-import { type Start, subscribeRequest } from "./message.js";
+import type { Interceptor, Transport } from "@connectrpc/connect";
+import type { ClientEvent, ClientOptions } from "./options.js";
 
-/** Limits one attempt at one node. A node that hangs must not use up the time of the others. */
-export const ATTEMPT_MILLIS = 3_000;
+/** One node and the connection to it. This is all that differs between Node.js and browsers. */
+export interface Node {
+  readonly address: string;
+  readonly transport: Transport;
+  /** Returns whether it is connected, and begins to connect if not. */
+  isConnected(): boolean;
+  /** Fails if it is certain that no request can be sent. */
+  connect(): Promise<void>;
+  close(): void;
+}
 
-/** How long a node may send nothing on a subscription. After all messages were sent, a progress frame comes every 10 s. */
-const SILENCE_MILLIS = 25_000;
-
-const CHANNEL_OPTIONS: ChannelOptions = {
-  // A connection that was silent for 20 s is pinged, and closed if no answer comes within 5 s. Nodes disconnect clients that
-  // ping more often than every 10 s.
-  "grpc.keepalive_time_ms": 20_000,
-  "grpc.keepalive_timeout_ms": 5_000,
-  // gRPC's own pause between connection attempts. By default it grows to two minutes, during which the client would not use a
-  // node that is back.
-  "grpc.initial_reconnect_backoff_ms": 100,
-  "grpc.max_reconnect_backoff_ms": 2_000,
-  // Above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
-  "grpc.max_receive_message_length": 16 << 20,
-};
+export type Connector = (address: string, interceptors: Interceptor[]) => Node;
 
 /**
  * The nodes that a client knows. All calls use one node until it fails, then the next one. Only publishes go to the leader if a
  * node names it.
  */
 export class Nodes {
+  readonly timeoutMillis: number;
+  /** Ends the running attempts. */
+  readonly onClose = new Set<() => void>();
+  /** Whether any node has ever answered, which shows that the addresses are right. */
+  answered = false;
+  closed = false;
   /** In the order in which to try them: a node that fails becomes the last one. */
   private nodes: readonly Node[];
   private leader: Node | undefined;
 
-  constructor(addresses: readonly string[]) {
-    if (addresses.length === 0) {
-      throw new TypeError("no address of a node; give at least one host:port");
+  constructor(
+    addresses: readonly string[],
+    private readonly options: ClientOptions,
+    connector: Connector,
+  ) {
+    if (!Array.isArray(addresses) || addresses.length === 0) {
+      throw new TypeError(
+        `the addresses are ${JSON.stringify(addresses)}; give an array with HOST:PORT of each node`,
+      );
     }
-    this.nodes = addresses.map((address) => new Node(address));
+    this.timeoutMillis = options.timeoutMillis ?? 30_000;
+    if (!(this.timeoutMillis > 0 && this.timeoutMillis < 2 ** 31)) {
+      throw new RangeError(
+        `timeoutMillis is ${this.timeoutMillis}; it must be 1 to ${2 ** 31 - 1}`,
+      );
+    }
+    const interceptors = options.token === undefined ? [] : [bearer(options.token)];
+    this.nodes = addresses.map((address) => connector(address, interceptors));
   }
 
   get count(): number {
@@ -67,16 +68,29 @@ export class Nodes {
    */
   follow(address: string): boolean {
     const node = this.nodes.find((known) => known.address === address);
-    // If it is not connected yet, this connects it, and a later answer names it again.
-    if (node?.broker.getChannel().getConnectivityState(true) !== connectivityState.READY) {
+    // If it is not connected yet, a later answer names it again.
+    if (this.closed || !node?.isConnected()) {
       return false;
     }
     this.leader = node;
     return true;
   }
 
+  /** Learns from an event at a node, and passes it to the observer. */
+  report(node: Node, event: ClientEvent): void {
+    if (this.closed) {
+      return;
+    }
+    this.answered ||= event.error?.reason !== "";
+    if (event.error?.isOutage) {
+      this.leave(node);
+    }
+    // An exception of the observer is the program's own, not a failure of the call.
+    queueMicrotask(() => this.options.observe?.(event));
+  }
+
   /** Tries all other nodes before this one. */
-  leave(node: Node): void {
+  private leave(node: Node): void {
     if (node === this.leader) {
       this.leader = undefined;
     }
@@ -84,87 +98,15 @@ export class Nodes {
   }
 
   close(): void {
-    for (const node of this.nodes) {
-      node.broker.close();
-    }
+    this.closed = true;
+    this.onClose.forEach((end) => end());
+    this.nodes.forEach((node) => node.close());
   }
 }
 
-type Answer<T> = (error: ServiceError | null, response: T) => void;
-
-export function isServiceError(failure: unknown): failure is ServiceError {
-  return failure instanceof Error && "metadata" in failure && failure.metadata instanceof Metadata;
-}
-
-/** One node and the connection to it. */
-export class Node {
-  readonly broker: BrokerClient;
-
-  constructor(readonly address: string) {
-    this.broker = new BrokerClient(address, credentials.createInsecure(), CHANNEL_OPTIONS);
-  }
-
-  /** Makes one attempt at this node. */
-  ask<T>(
-    call: (metadata: Metadata, options: CallOptions, answer: Answer<T>) => ClientUnaryCall,
-  ): Promise<T> {
-    return new Promise((resolve, reject) => {
-      call(new Metadata(), { deadline: Date.now() + ATTEMPT_MILLIS }, (error, response) => {
-        if (error === null) {
-          resolve(response);
-        } else {
-          reject(BrokerError.of(error, this.address));
-        }
-      });
-    });
-  }
-
-  /** Subscribes and yields what the node sends. It ends with a BrokerError, or with the signal's reason. */
-  async *frames(
-    subject: string,
-    start: Start,
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<MessageResponse, void, undefined> {
-    signal?.throwIfAborted();
-    const stream = this.broker.subscribe(subscribeRequest(subject, start));
-    const cancel = () => stream.cancel();
-    signal?.addEventListener("abort", cancel);
-    // A cancelled stream emits an error, which would end the program if it had no listener.
-    stream.on("error", () => {});
-    try {
-      // The headers arrive when the subscription is in place.
-      await this.bounded(once(stream, "metadata"), ATTEMPT_MILLIS);
-      const frames = (stream as ClientReadableStream<MessageResponse>)[Symbol.asyncIterator]();
-      for (;;) {
-        // Limits only the wait for the node, not the time that the caller needs for a frame.
-        const next = await this.bounded(frames.next(), SILENCE_MILLIS);
-        if (next.done) {
-          throw BrokerError.outage(this.address, "the node ended the subscription");
-        }
-        yield next.value as MessageResponse;
-      }
-    } catch (failure) {
-      signal?.throwIfAborted();
-      throw isServiceError(failure) ? BrokerError.of(failure, this.address) : failure;
-    } finally {
-      signal?.removeEventListener("abort", cancel);
-      stream.cancel();
-    }
-  }
-
-  private async bounded<T>(wait: Promise<T>, millis: number): Promise<T> {
-    let timer: NodeJS.Timeout | undefined;
-    const silence = new Promise<never>((_, reject) => {
-      timer = setTimeout(
-        () =>
-          reject(BrokerError.outage(this.address, `the subscription was silent for ${millis} ms`)),
-        millis,
-      );
-    });
-    try {
-      return await Promise.race([wait, silence]);
-    } finally {
-      clearTimeout(timer);
-    }
-  }
+function bearer(token: () => string | Promise<string>): Interceptor {
+  return (next) => async (request) => {
+    request.header.set("authorization", `Bearer ${await token()}`);
+    return next(request);
+  };
 }

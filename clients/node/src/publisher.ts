@@ -1,15 +1,17 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { type ClientDuplexStream, status } from "@grpc/grpc-js";
-import type { PublishOptions } from "./client.js";
+import { toBinary } from "@bufbuild/protobuf";
+import { Attempt, ATTEMPT_MILLIS } from "./attempt.js";
 import {
-  PublishRequest,
+  Broker,
+  type PublishRequest,
+  PublishRequestSchema,
   type PublishResult,
-  PublishStreamRequest,
-  type PublishStreamResponse,
-} from "./contract/broker.js";
+} from "./contract/broker_pb.js";
 import { BrokerError } from "./errors.js";
-import { ATTEMPT_MILLIS, isServiceError, type Node, type Nodes } from "./nodes.js";
-import { LONGEST_PAUSE_MILLIS, PATIENCE_MILLIS, Retries } from "./retries.js";
+import { numberOf } from "./message.js";
+import type { Node, Nodes } from "./nodes.js";
+import type { PublishOptions } from "./options.js";
+import type { Requests } from "./requests.js";
+import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 
 /**
  * Limits the unanswered messages. It also limits one message: every node refuses a message of this size, and a larger one may
@@ -51,8 +53,8 @@ export class Publisher {
   private unanswered: Pending[] = [];
   /** How many of them were sent on the current stream. */
   private sent = 0;
-  private stream: ClientDuplexStream<PublishStreamRequest, PublishStreamResponse> | undefined;
-  private silence: NodeJS.Timeout | undefined;
+  private attempt: Attempt | undefined;
+  private onAdded = () => {};
   /** Whether the stream ends when everything sent on it is answered, because another node leads. */
   private moving = false;
   private running = false;
@@ -65,18 +67,14 @@ export class Publisher {
 
   constructor(
     private readonly nodes: Nodes,
-    private readonly request: (
-      subject: string,
-      body: Uint8Array | string,
-      options: PublishOptions,
-    ) => PublishRequest,
+    private readonly requests: Requests,
   ) {}
 
   /** Waits until all messages are answered or have failed, then ends the stream. */
   async close(): Promise<void> {
     await this.take(WINDOW_BYTES);
     this.closed = true;
-    this.stream?.cancel();
+    this.attempt?.end();
     this.free(WINDOW_BYTES);
   }
 
@@ -89,8 +87,8 @@ export class Publisher {
     body: Uint8Array | string,
     options: PublishOptions = {},
   ): Promise<{ readonly id: Promise<number> }> {
-    const request = this.request(subject, body, options);
-    const size = PublishRequest.encode(request).finish().length;
+    const request = this.requests.build(subject, body, options);
+    const size = toBinary(PublishRequestSchema, request).length;
     if (size > WINDOW_BYTES) {
       throw new RangeError(`the message has ${size} bytes, more than any node accepts`);
     }
@@ -101,7 +99,7 @@ export class Publisher {
       throw new Error("the publisher is closed");
     }
     const id = new Promise<number>((resolve, reject) => {
-      const giveUpAt = performance.now() + PATIENCE_MILLIS;
+      const giveUpAt = performance.now() + this.nodes.timeoutMillis;
       this.add([{ request, bytes, giveUpAt, resolve, reject }]);
     });
     // Without this, Node.js would end the program if the id fails before the caller awaits it.
@@ -127,7 +125,7 @@ export class Publisher {
   private add(messages: readonly Pending[]): void {
     this.unanswered.push(...messages);
     if (this.running) {
-      this.write();
+      this.onAdded();
     } else {
       void this.run();
     }
@@ -136,46 +134,43 @@ export class Publisher {
   /** Opens one stream after another, until a stream breaks and no message is unanswered. */
   private async run(): Promise<void> {
     this.running = true;
-    let retries = new Retries(this.nodes.count);
+    let retries = new Retries(this.nodes);
     while (this.unanswered.length > 0) {
       const node = this.nodes.toPublishAt;
       const began = performance.now();
       const failure = await this.publishAt(node);
-      if (this.closed) {
-        return;
-      }
       if (failure === undefined) {
         continue;
       }
-      if (failure.isOutage) {
-        this.nodes.leave(node);
-      }
-      this.takeBack(failure);
-      if (performance.now() - began > LONGEST_PAUSE_MILLIS) {
+      if (this.nodes.answered && performance.now() - began > LONGEST_PAUSE_MILLIS) {
         // The stream lasted longer than any pause, so the next attempt may follow at once.
-        retries = new Retries(this.nodes.count);
+        retries = new Retries(this.nodes);
       }
-      await sleep(retries.pauseAfter(failure));
+      const millis = retries.pauseAfter(failure);
+      this.takeBack(failure, retries.isHopeless);
+      if (retries.isHopeless) {
+        retries = new Retries(this.nodes);
+      }
+      await pause(millis);
     }
     this.running = false;
   }
 
   /**
    * Sends the unanswered messages and all new ones to a node until the stream breaks, and resolves to the reason; to undefined
-   * if the next stream starts at the leader.
+   * if the next stream starts at the leader, or the publisher is closed.
    */
   private async publishAt(node: Node): Promise<BrokerError | undefined> {
-    const stream = node.broker.publishStream();
-    // A cancelled stream emits an error, which would end the program if it had no listener.
-    stream.on("error", () => {});
-    this.stream = stream;
-    this.write();
+    const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));
     try {
-      for await (const response of stream) {
-        const { results, leader } = response as PublishStreamResponse;
+      this.watch(true);
+      const next = await attempt.open(Broker.method.publishStream, this.frames(attempt.signal));
+      for (;;) {
+        const { results, leader } = await next();
+        attempt.report(results.length);
         const outage = this.settle(results, node);
         if (outage !== undefined) {
-          return outage;
+          return attempt.failed(outage);
         }
         this.moving ||= leader !== node.address && this.nodes.follow(leader);
         // The messages keep their order, because the leader gets none before this node has answered all.
@@ -183,27 +178,27 @@ export class Publisher {
           return undefined;
         }
       }
-      return BrokerError.outage(node.address, "the node ended the stream");
-    } catch (failure) {
-      if (!isServiceError(failure)) {
-        throw failure;
-      }
-      return BrokerError.of(failure, node.address);
+    } catch (cause) {
+      return this.closed ? undefined : attempt.failed(cause);
     } finally {
-      this.stream = undefined;
+      attempt.end();
       this.moving = false;
-      stream.cancel();
+      this.onAdded();
     }
   }
 
-  /** Writes the next frame, unless the stream is still writing one: new messages then collect for the next frame. */
-  private write(): void {
-    if (this.stream?.writableLength === 0 && !this.moving && this.sent < this.unanswered.length) {
-      this.stream.write(this.nextFrame(), () => this.write());
+  /** Yields a frame whenever the stream has written the last one. Meanwhile, new messages collect for the next frame. */
+  private async *frames(ended: AbortSignal): AsyncGenerator<{ messages: PublishRequest[] }> {
+    while (!ended.aborted) {
+      if (this.moving || this.sent === this.unanswered.length) {
+        await new Promise<void>((resolve) => (this.onAdded = resolve));
+      } else {
+        yield { messages: this.nextFrame() };
+      }
     }
   }
 
-  private nextFrame(): PublishStreamRequest {
+  private nextFrame(): PublishRequest[] {
     const messages: PublishRequest[] = [];
     let bytes = 0;
     for (let next = this.sent; next < this.unanswered.length; next++) {
@@ -219,17 +214,13 @@ export class Publisher {
     if (!owesAnswer) {
       this.watch();
     }
-    return PublishStreamRequest.create({ messages });
+    return messages;
   }
 
   /** Restarts the timer that ends the stream if answers are missing for too long. */
-  private watch(): void {
-    clearTimeout(this.silence);
-    if (this.sent > 0) {
-      this.silence = setTimeout(() => {
-        this.stream?.call?.cancelWithStatus(status.DEADLINE_EXCEEDED, "no answer in time");
-      }, ATTEMPT_MILLIS);
-    }
+  private watch(owesAnswer = this.sent > 0): void {
+    const millis = Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis);
+    this.attempt?.limit(owesAnswer ? millis : undefined);
   }
 
   /**
@@ -246,7 +237,7 @@ export class Publisher {
       const { id, error } = results[i]!;
       if (error === undefined) {
         this.free(message.bytes);
-        message.resolve(id);
+        message.resolve(numberOf(id));
         continue;
       }
       const failure = BrokerError.refusal(error, node.address);
@@ -270,12 +261,11 @@ export class Publisher {
   }
 
   /** Prepares all unanswered messages to be sent again, except those that have failed. */
-  private takeBack(failure: BrokerError): void {
+  private takeBack(failure: BrokerError, hopeless: boolean): void {
     this.sent = 0;
-    this.watch();
     // If a node refuses a whole frame, it has answered the earlier ones: the first unanswered message is in it.
     const failed = failure.isTransient
-      ? this.unanswered.filter(isOverdue)
+      ? this.unanswered.filter((message) => hopeless || isOverdue(message))
       : this.unanswered.slice(0, 1);
     this.unanswered = this.unanswered.filter((message) => !failed.includes(message));
     failed.forEach((message) => this.fail(message, failure));

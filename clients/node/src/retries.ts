@@ -1,44 +1,72 @@
-import { setTimeout } from "node:timers/promises";
+import { Code } from "@connectrpc/connect";
 import type { BrokerError } from "./errors.js";
-
-/** How long a call, or a subscription that has lost its node, searches for a node that can serve it. */
-export const PATIENCE_MILLIS = 30_000;
+import type { Nodes } from "./nodes.js";
 
 const FIRST_PAUSE_MILLIS = 100;
 export const LONGEST_PAUSE_MILLIS = 1_000;
 
 /**
- * Decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a pause. The
- * pauses between rounds grow.
+ * Decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a pause.
+ * The pauses between rounds grow.
  */
 export class Retries {
   private failures = 0;
   private pauseMillis = FIRST_PAUSE_MILLIS;
-  private readonly giveUpAt = performance.now() + PATIENCE_MILLIS;
+  /** How many attempts found no node. */
+  private absences = 0;
+  private readonly began = performance.now();
 
-  constructor(private readonly nodes: number) {}
+  constructor(private readonly nodes: Nodes) {}
+
+  get leftMillis(): number {
+    return this.began + this.nodes.timeoutMillis - performance.now();
+  }
+
+  /** Whether the client is closed, or its addresses are probably wrong. */
+  get isHopeless(): boolean {
+    const { closed, answered, count } = this.nodes;
+    return closed || (!answered && this.absences === this.failures && this.absences >= count);
+  }
 
   /** Resolves when it is time for the next attempt; rejects with the failure if there is none. */
   async wait(failure: BrokerError, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
-    if (!failure.isTransient || performance.now() > this.giveUpAt) {
+    const millis = this.pauseAfter(failure);
+    if (!failure.isTransient || this.isHopeless || millis >= this.leftMillis) {
       throw failure;
     }
-    await setTimeout(this.pauseAfter(failure), undefined, signal && { signal });
+    await pause(millis, signal);
   }
 
-  /** Returns how many milliseconds to wait after a failure that may pass. */
+  /** Returns how many milliseconds to wait. The random part prevents many clients from trying again at the same moment. */
   pauseAfter(failure: BrokerError): number {
     if (!failure.isOutage) {
-      return failure.retryAfterMillis;
+      return failure.retryAfterMillis * (1 + Math.random() / 4);
     }
-    this.failures++;
-    if (this.failures % this.nodes !== 0) {
+    if (failure.code === Code.Unavailable) {
+      this.absences++;
+    }
+    if (++this.failures % this.nodes.count !== 0) {
       return 0;
     }
-    // The random part prevents all clients of a failed node from trying again at the same moment.
-    const pause = this.pauseMillis * (0.5 + Math.random() / 2);
+    const millis = this.pauseMillis * (0.5 + Math.random() / 2);
     this.pauseMillis = Math.min(2 * this.pauseMillis, LONGEST_PAUSE_MILLIS);
-    return pause;
+    return millis;
   }
+}
+
+export function pause(millis: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      if (signal?.aborted) {
+        reject(signal.reason);
+      } else {
+        resolve();
+      }
+    };
+    const timer = setTimeout(end, millis);
+    signal?.addEventListener("abort", end);
+  });
 }

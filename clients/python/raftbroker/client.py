@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
-from typing import Self, TypeVar
+from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from contextlib import aclosing
+from typing import Self, Unpack
 
-import grpc
-
-from raftbroker.contract.broker_pb2 import FetchRequest, MessageResponse, PublishRequest, PublishResponse
-from raftbroker.errors import BrokerError
-from raftbroker.keys import OwnKeys
-from raftbroker.message import Message, Start
-from raftbroker.nodes import ATTEMPT_TIMEOUT, Node, Nodes
+from raftbroker.calls import batches, call
+from raftbroker.contract import broker_pb2 as broker
+from raftbroker.message import Message, Reach, Start, messages_of
+from raftbroker.nodes import Nodes
+from raftbroker.options import ClientOptions, PublishOptions, require_known
 from raftbroker.publisher import Publisher
-from raftbroker.retries import Retries
+from raftbroker.requests import Requests
+from raftbroker.subjects import Subjects
 
-_Answer = TypeVar("_Answer")
+_BROKER = "/broker.Broker/"
 
 
 class Client:
@@ -23,15 +23,18 @@ class Client:
     the leader if a node names it.
 
     It connects on first use and tries the addresses (host:port) in the given order. If you run many clients, shuffle
-    the addresses to spread the load. Use it only in the event loop in which it was created:
+    the addresses to spread the load. Until a node has answered once, a call fails as soon as no address accepts a
+    connection. Later, calls wait for the nodes to return. Use it only in the event loop in which it was created:
 
         async with Client(["127.0.0.1:9091", "127.0.0.1:9092", "127.0.0.1:9093"]) as client:
             id = await client.publish("orders", b"hello")
     """
 
-    def __init__(self, addresses: Sequence[str]) -> None:
-        self._nodes = Nodes(addresses)
-        self._keys = OwnKeys()
+    def __init__(self, addresses: Sequence[str], **options: Unpack[ClientOptions]) -> None:
+        require_known(options, ClientOptions.__optional_keys__)
+        self._nodes = Nodes(addresses, options)
+        self._requests = Requests(options.get("inject"))
+        self.subjects = Subjects(self._nodes)
 
     async def __aenter__(self) -> Self:
         return self
@@ -43,91 +46,49 @@ class Client:
         """Ends all calls and connections."""
         await self._nodes.close()
 
-    async def publish(
-        self,
-        subject: str,
-        body: bytes,
-        *,
-        key: str | None = None,
-        headers: Mapping[str, str] | None = None,
-        expiration_seconds: int = 0,
-    ) -> int:
-        """Publishes one message and returns its id, once a majority of the replicas have it on disk. Until then, it
-        repeats the call, also at other nodes, for up to PATIENCE seconds.
-
-        All publishes with the same `key` happen once, even from different processes, so use something that identifies
-        the message in your own data. Without a key, the client generates one, which covers only its own attempts. If
-        `may_have_happened` is true for the error, the message may or may not have been published; publish it again
-        with the same key to be certain.
-        """
-        request = PublishRequest(
-            subject=subject,
-            body=body,
-            idempotency_key=key or self._keys.next(),
-            headers=headers or {},
-            expirationSeconds=expiration_seconds,
-        )
-
-        def ask(node: Node) -> Awaitable[PublishResponse]:
-            return node.broker.Publish(request, timeout=ATTEMPT_TIMEOUT)
-
-        response = await self._call(lambda: self._nodes.to_publish_at, ask)
+    async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> int:
+        """Publishes one message and returns its id, once a majority of the replicas have it on disk. It repeats the
+        call, also at other nodes, until the timeout. If `may_have_happened` is true for the error, the message may or
+        may not have been published; publish it again with the same key to be certain."""
+        request = self._requests.build(subject, body, options)
+        response = await call(self._nodes, _BROKER + "Publish", request, broker.PublishResponse)
         self._nodes.follow(response.leader)
         return response.id
 
     def publisher(self) -> Publisher:
         """Returns a stream for many publishes, more than some hundred a second. Close it before the client."""
-        return Publisher(self._nodes, self._keys)
+        return Publisher(self._nodes, self._requests)
 
     async def fetch(self, subject: str, id: int) -> Message:
         """Returns one message. It finds every message whose publish has returned, at any node."""
-        request = FetchRequest(subject=subject, id=id)
+        request = broker.FetchRequest(subject=subject, id=id)
+        return Message.of(await call(self._nodes, _BROKER + "Fetch", request, broker.MessageResponse))
 
-        def ask(node: Node) -> Awaitable[MessageResponse]:
-            return node.broker.Fetch(request, timeout=ATTEMPT_TIMEOUT)
+    async def broadcast(self, subject: str, body: bytes | str, *, headers: Mapping[str, str] | None = None) -> Reach:
+        """Delivers a message at most once to the current subscribers on all nodes. It stores nothing."""
+        request = self._requests.build(subject, body, {"headers": headers or {}})
+        response = await call(self._nodes, _BROKER + "Broadcast", request, broker.BroadcastResponse, once=True)
+        return Reach(response.reached, response.unreachable_nodes)
 
-        return Message.of(await self._call(lambda: self._nodes.current, ask))
+    async def reserve(self, subject: str, count: int) -> int:
+        """Reserves 1 to 1,000,000 ids that will never have a message, and returns the last of them."""
+        request = broker.IncIdxRequest(subject=subject, count=count)
+        return (await call(self._nodes, _BROKER + "IncIdx", request, broker.IncIdxResponse, once=True)).newIdx
 
-    async def subscribe(self, subject: str, start: Start | None = None) -> AsyncGenerator[Message, None]:
+    async def subscribe(
+        self, subject: str, start: Start | None = None, *, on_progress: Callable[[int], None] | None = None
+    ) -> AsyncGenerator[Message, None]:
         """Yields the messages of a subject in id order, without gaps or duplicates. Without a start, it yields new
         messages only. If its node fails, it resumes at the next node after the last message yielded. It ends only with
-        an error, if a node refuses the subscription or no node accepts it for PATIENCE seconds:
+        an error, if a node refuses the subscription or no node accepts it within the timeout:
 
             async for message in client.subscribe("orders", Start.earliest()):
                 ...  # A slow loop slows the subscription down, and uses no memory here or at the node.
+
+        `on_progress` gets the subject's highest id when everything up to it was yielded, and then at least every 10 s.
+        Its first call shows that the subscription is in place.
         """
-        start = start or Start.now()
-        retries = Retries(len(self._nodes))
-        while True:
-            node = self._nodes.current
-            served = False
-            try:
-                async for frame in node.frames(subject, start):
-                    served = True
-                    if frame.HasField("progress"):
-                        # Everything up to the head was sent. This gives the position even if no message has been
-                        # yielded yet.
-                        start = start.after(frame.progress.head_id)
-                        continue
-                    if frame.id:
-                        start = start.after(frame.id)
-                    yield Message.of(frame)
-            except BrokerError as failure:
-                if served:
-                    retries = Retries(len(self._nodes))
-                await self._recover(node, failure, retries)
-
-    async def _call(self, next_node: Callable[[], Node], ask: Callable[[Node], Awaitable[_Answer]]) -> _Answer:
-        """Sends a request to one node after another until a node answers or refuses, or the time is over."""
-        retries = Retries(len(self._nodes))
-        while True:
-            node = next_node()
-            try:
-                return await ask(node)
-            except grpc.aio.AioRpcError as error:
-                await self._recover(node, BrokerError.of(error, node.address), retries)
-
-    async def _recover(self, node: Node, failure: BrokerError, retries: Retries) -> None:
-        if failure.is_outage:
-            self._nodes.leave(node)
-        await retries.wait(failure)
+        async with aclosing(batches(self._nodes, subject, start or Start.now())) as received:
+            async for frames in received:
+                for message in messages_of(frames, on_progress):
+                    yield message

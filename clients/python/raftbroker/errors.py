@@ -41,8 +41,8 @@ class BrokerError(Exception):
         self.metadata = {}
         self.retry_after = 0.0
         self._read(Status.FromString(details))
-        said = f"{code.name} {self.reason}: {message}" if self.reason else f"{code.name}: {node} said: {message}"
-        super().__init__(said)
+        kind = f"{code.name} {self.reason}".strip()
+        super().__init__(f"{node}: {kind}: {message}")
 
     @classmethod
     def of(cls, error: grpc.aio.AioRpcError, node: str) -> BrokerError:

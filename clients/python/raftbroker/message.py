@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
@@ -38,6 +38,22 @@ class Message:
         )
 
 
+def messages_of(frames: Sequence[MessageResponse], on_progress: Callable[[int], None] | None) -> Iterator[Message]:
+    for frame in frames:
+        if not frame.HasField("progress"):
+            yield Message.of(frame)
+        elif on_progress:
+            on_progress(frame.progress.head_id)
+
+
+@dataclass(frozen=True, slots=True)
+class Reach:
+    """How many subscriptions got a broadcast, and how many nodes could not pass it to theirs."""
+
+    subscriptions: int
+    unreachable_nodes: int
+
+
 @dataclass(frozen=True, slots=True)
 class Start:
     """Where a subscription starts. Create it with one of the class methods."""
@@ -67,11 +83,15 @@ class Start:
         """Starts with the first message accepted at or after this time. A time without a zone is local time."""
         return cls(_from_time=at.astimezone(UTC))
 
-    def after(self, id: int) -> Start:
-        """Returns where to resume after everything up to this id was delivered."""
-        if self._from_id is not None and id < self._from_id:
-            return self
-        return Start.id(id + 1)
+    def after(self, frames: Sequence[MessageResponse]) -> Start:
+        """Returns where to resume after these frames."""
+        for frame in reversed(frames):
+            if frame.id:
+                return Start.id(frame.id + 1)
+            if frame.HasField("progress") and self == Start.now():
+                # "Now" would be later after a break. All other starts keep their meaning.
+                return Start.id(frame.progress.head_id + 1)
+        return self
 
     def request(self, subject: str) -> SubscribeRequest:
         request = SubscribeRequest(subject=subject, progress=True)

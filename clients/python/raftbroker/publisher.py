@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import islice
-from typing import Self
+from typing import Self, Unpack
 
 import grpc
 
 from raftbroker.contract.broker_pb2 import PublishRequest, PublishResult, PublishStreamRequest, PublishStreamResponse
 from raftbroker.errors import BrokerError
-from raftbroker.keys import OwnKeys
 from raftbroker.nodes import ATTEMPT_TIMEOUT, Node, Nodes
-from raftbroker.retries import LONGEST_PAUSE, PATIENCE, Retries
+from raftbroker.options import Event, PublishOptions
+from raftbroker.requests import Requests
+from raftbroker.retries import LONGEST_PAUSE, Retries
 
 _WINDOW_BYTES = 10 << 20
 """Limits the unanswered messages. It also limits one message: every node refuses a message of this size, and a larger
@@ -43,9 +44,9 @@ class Publisher:
     the moment (TOO_MANY_PENDING, BACKLOG_FULL): it is sent again after the accepted ones.
     """
 
-    def __init__(self, nodes: Nodes, keys: OwnKeys) -> None:
+    def __init__(self, nodes: Nodes, requests: Requests) -> None:
         self._nodes = nodes
-        self._keys = keys
+        self._requests = requests
         # In the order in which they are sent; answers arrive in the same order.
         self._unanswered: list[_Pending] = []
         # How many of them were sent on the current stream.
@@ -74,24 +75,10 @@ class Publisher:
         await asyncio.wait([self._task])
         self._free(_WINDOW_BYTES)
 
-    async def publish(
-        self,
-        subject: str,
-        body: bytes,
-        *,
-        key: str | None = None,
-        headers: Mapping[str, str] | None = None,
-        expiration_seconds: int = 0,
-    ) -> asyncio.Future[int]:
+    async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> asyncio.Future[int]:
         """Publishes one message without waiting for the answer. It waits only while 10 MiB or 5,120 messages are
         unanswered. The returned future has the id, or the error, as `Client.publish` would return or raise it."""
-        request = PublishRequest(
-            subject=subject,
-            body=body,
-            idempotency_key=key or self._keys.next(),
-            headers=headers or {},
-            expirationSeconds=expiration_seconds,
-        )
+        request = self._requests.build(subject, body, options)
         size = request.ByteSize()
         if size > _WINDOW_BYTES:
             raise ValueError(f"the message has {size} bytes, more than any node accepts")
@@ -101,7 +88,7 @@ class Publisher:
             self._free(size)
             raise RuntimeError("the publisher is closed")
         answer = asyncio.get_running_loop().create_future()
-        self._add([_Pending(request, size, time.monotonic() + PATIENCE, answer)])
+        self._add([_Pending(request, size, time.monotonic() + self._nodes.timeout, answer)])
         return answer
 
     async def _take(self, size: int) -> None:
@@ -121,47 +108,40 @@ class Publisher:
 
     async def _run(self) -> None:
         """Opens one stream after another while there are messages to send."""
-        retries = Retries(len(self._nodes))
-        try:
-            while True:
-                await self._await_unsent()
-                node = self._nodes.to_publish_at
-                began = time.monotonic()
-                failure = await self._publish_at(node)
-                if failure is None:
-                    continue
-                if failure.is_outage:
-                    self._nodes.leave(node)
-                self._take_back(failure)
-                if time.monotonic() - began > LONGEST_PAUSE:
+        retries = Retries(self._nodes)
+        while True:
+            await self._await_unsent()
+            node = self._nodes.to_publish_at
+            began = time.monotonic()
+            try:
+                with node.attempt():
+                    await self._publish_at(node)
+            except BrokerError as failure:
+                self._nodes.report(node, Event("PublishStream", node.address, error=failure))
+                if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE:
                     # The stream lasted longer than any pause, so the next attempt may follow at once.
-                    retries = Retries(len(self._nodes))
-                await asyncio.sleep(retries.pause_after(failure))
-        finally:
-            # If the client was closed first, callers must not wait forever.
-            for message in self._unanswered:
-                message.answer.cancel()
-                self._free(message.size)
+                    retries = Retries(self._nodes)
+                pause = retries.pause_after(failure)
+                self._take_back(failure, retries.is_hopeless)
+                if retries.is_hopeless:
+                    retries = Retries(self._nodes)
+                await asyncio.sleep(pause)
 
-    async def _publish_at(self, node: Node) -> BrokerError | None:
-        """Sends the unanswered messages and all new ones to a node until the stream breaks, and returns the reason;
-        None if the next stream starts at the leader."""
-        stream = node.broker.PublishStream()
+    async def _publish_at(self, node: Node) -> None:
+        """Sends the unanswered messages and all new ones to a node. Returns if the next stream starts at the leader."""
+        stream = node.broker.PublishStream(metadata=node.metadata())
         writer = asyncio.create_task(self._write(stream))
         try:
             async with asyncio.timeout(None) as self._silence:
                 while (response := await stream.read()) is not grpc.aio.EOF:
+                    self._nodes.report(node, Event("PublishStream", node.address, len(response.results)))
                     if outage := self._settle(response.results, node):
-                        return outage
+                        raise outage
                     self._moving |= response.leader != node.address and self._nodes.follow(response.leader)
                     # The messages keep their order, because the leader gets none before this node has answered all.
                     if self._moving and self._sent == 0:
-                        return None
-            return BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
-        except TimeoutError:
-            return BrokerError(node.address, grpc.StatusCode.DEADLINE_EXCEEDED, "no answer in time")
-        except grpc.aio.AioRpcError as error:
-            return BrokerError.of(error, node.address)
+                        return
+            raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
         finally:
             stream.cancel()
             writer.cancel()
@@ -195,7 +175,9 @@ class Publisher:
 
     def _watch(self) -> None:
         """Restarts the timer that ends the stream if answers are missing for too long."""
-        self._silence.reschedule(asyncio.get_running_loop().time() + ATTEMPT_TIMEOUT if self._sent else None)
+        seconds = min(ATTEMPT_TIMEOUT, self._nodes.timeout)
+        if not self._silence.expired():
+            self._silence.reschedule(asyncio.get_running_loop().time() + seconds if self._sent else None)
 
     def _settle(self, results: Sequence[PublishResult], node: Node) -> BrokerError | None:
         """Passes the answers to the oldest messages, in order. If this node cannot publish some of them now, but
@@ -224,11 +206,11 @@ class Publisher:
         self._watch()
         return outage
 
-    def _take_back(self, failure: BrokerError) -> None:
+    def _take_back(self, failure: BrokerError, hopeless: bool) -> None:
         """Prepares all unanswered messages to be sent again, except those that have failed."""
         self._sent = 0
         if failure.is_transient:
-            failed = [message for message in self._unanswered if message.is_overdue]
+            failed = [message for message in self._unanswered if hopeless or message.is_overdue]
         else:
             # The node refused a whole frame, after it had answered the earlier ones: the first unanswered message is
             # in it.

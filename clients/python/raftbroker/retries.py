@@ -6,10 +6,10 @@ import asyncio
 import random
 import time
 
-from raftbroker.errors import BrokerError
+import grpc
 
-PATIENCE = 30.0
-"""For how many seconds a call, or a subscription that has lost its node, searches for a node that can serve it."""
+from raftbroker.errors import BrokerError
+from raftbroker.nodes import Nodes
 
 _FIRST_PAUSE = 0.1
 LONGEST_PAUSE = 1.0
@@ -19,24 +19,37 @@ class Retries:
     """Decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a
     pause. The pauses between rounds grow."""
 
-    def __init__(self, nodes: int) -> None:
+    def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
         self._failures = 0
+        self._absences = 0  # attempts that found no node
         self._pause = _FIRST_PAUSE
-        self._give_up_at = time.monotonic() + PATIENCE
+        self._give_up_at = time.monotonic() + nodes.timeout
+
+    @property
+    def left(self) -> float:
+        """The rest of the timeout, in seconds."""
+        return self._give_up_at - time.monotonic()
+
+    @property
+    def is_hopeless(self) -> bool:
+        """Whether the client is closed, or its addresses are probably wrong."""
+        return self._nodes.closed or (not self._nodes.answered and self._failures == self._absences >= len(self._nodes))
 
     async def wait(self, failure: BrokerError) -> None:
         """Returns when it is time for the next attempt; raises the failure if there is none."""
-        if not failure.is_transient or time.monotonic() > self._give_up_at:
+        pause = self.pause_after(failure)
+        if not failure.is_transient or self.is_hopeless or pause >= self.left:
             raise failure
-        await asyncio.sleep(self.pause_after(failure))
+        await asyncio.sleep(pause)
 
     def pause_after(self, failure: BrokerError) -> float:
         """Returns how many seconds to wait after a failure that may pass."""
         if not failure.is_outage:
             return failure.retry_after
         self._failures += 1
-        if self._failures % self._nodes:
+        self._absences += failure.code is grpc.StatusCode.UNAVAILABLE
+        if self._failures % len(self._nodes):
             return 0.0
         # The random part prevents all clients of a failed node from trying again at the same moment.
         pause = random.uniform(self._pause / 2, self._pause)

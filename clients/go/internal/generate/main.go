@@ -1,15 +1,17 @@
-// Generate creates the package contract from broker.proto, with the usual plugins of protoc. It compiles broker.proto itself,
-// because protoc cannot read its imports: Go modules contain them only as descriptors.
+// Generate creates the package contract from the .proto files, with the usual plugins of protoc. It compiles them itself,
+// because protoc cannot read their imports: Go modules contain them only as descriptors.
 package main
 
 import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/proto"
@@ -25,8 +27,11 @@ import (
 const (
 	module  = "raftbroker.org/raftbroker"
 	sources = "../../proto/src/main/proto"
-	source  = "broker.proto"
+	// A Go program cannot contain two .proto files of the same name, so these get a directory.
+	prefix = "raftbroker/"
 )
+
+var names = []string{prefix + "broker.proto", prefix + "admin.proto"}
 
 // go generate runs this in the directory of the file with the go:generate line.
 func main() {
@@ -49,15 +54,22 @@ func compile() ([]*descriptorpb.FileDescriptorProto, error) {
 		file, err := protoregistry.GlobalFiles.FindFileByPath(path)
 		return protocompile.SearchResult{Desc: file}, err
 	})
+	open := func(name string) (io.ReadCloser, error) {
+		return os.Open(filepath.Join(sources, strings.TrimPrefix(name, prefix)))
+	}
 	compiler := protocompile.Compiler{
-		Resolver:       protocompile.CompositeResolver{&protocompile.SourceResolver{ImportPaths: []string{sources}}, imported},
+		Resolver:       protocompile.CompositeResolver{&protocompile.SourceResolver{Accessor: open}, imported},
 		SourceInfoMode: protocompile.SourceInfoStandard,
 	}
-	files, err := compiler.Compile(context.Background(), source)
+	files, err := compiler.Compile(context.Background(), names...)
 	if err != nil {
 		return nil, err
 	}
-	return withImports(nil, files.FindFileByPath(source)), nil
+	var all []*descriptorpb.FileDescriptorProto
+	for _, file := range files {
+		all = withImports(all, file)
+	}
+	return all, nil
 }
 
 func withImports(files []*descriptorpb.FileDescriptorProto, file protoreflect.FileDescriptor) []*descriptorpb.FileDescriptorProto {
@@ -73,9 +85,13 @@ func withImports(files []*descriptorpb.FileDescriptorProto, file protoreflect.Fi
 }
 
 func generate(plugin string, files []*descriptorpb.FileDescriptorProto) error {
+	parameter := "module=" + module
+	for _, name := range names {
+		parameter += fmt.Sprintf(",M%s=%s/contract;contract", name, module)
+	}
 	request, err := proto.Marshal(&pluginpb.CodeGeneratorRequest{
-		FileToGenerate: []string{source},
-		Parameter:      proto.String(fmt.Sprintf("module=%s,M%s=%s/contract;contract", module, source, module)),
+		FileToGenerate: names,
+		Parameter:      &parameter,
 		ProtoFile:      files,
 	})
 	if err != nil {

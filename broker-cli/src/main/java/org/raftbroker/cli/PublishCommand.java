@@ -90,7 +90,7 @@ final class PublishCommand implements Callable<Integer> {
     PublishRequest.Builder template =
         PublishRequest.newBuilder().setSubject(subject).putAllHeaders(headers);
     if (expires != null) {
-      long seconds = expires.toSeconds();
+      long seconds = expires.plusMillis(999).toSeconds(); // rounded up
       if (seconds < 1 || seconds > Integer.MAX_VALUE) {
         throw Failure.usage("--expires must be 1s to " + Integer.MAX_VALUE + "s");
       }

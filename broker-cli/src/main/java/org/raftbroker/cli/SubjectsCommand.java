@@ -4,18 +4,12 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.client.Repeatable;
+import org.raftbroker.client.Subjects;
 import org.raftbroker.proto.admin.AdminGrpc;
-import org.raftbroker.proto.admin.CreateSubjectRequest;
-import org.raftbroker.proto.admin.DeleteSubjectRequest;
-import org.raftbroker.proto.admin.DeleteSubjectResponse;
-import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
-import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
-import org.raftbroker.proto.admin.UpdateSubjectRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -46,16 +40,7 @@ final class SubjectsCommand {
       @Parameters(paramLabel = "SUBJECT", description = "The subject to create.") String subject,
       @Mixin SubjectOptions options)
       throws InterruptedException {
-    CreateSubjectRequest request =
-        CreateSubjectRequest.newBuilder()
-            .setSubject(subject)
-            .setSettings(options.settings())
-            .build();
-    Servers servers = parent.servers();
-    // If the first call succeeded, a repeat would fail because the subject exists.
-    print(
-        servers.change(
-            AdminGrpc.getCreateSubjectMethod(), request, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED));
+    print(Servers.answer(subjects().create(subject, options.settings())));
   }
 
   @Command(
@@ -72,9 +57,7 @@ final class SubjectsCommand {
     if (settings.equals(SubjectSettings.getDefaultInstance())) {
       throw Failure.usage("nothing to change; give at least one setting, such as --max-age 30d");
     }
-    UpdateSubjectRequest request =
-        UpdateSubjectRequest.newBuilder().setSubject(subject).setSettings(settings).build();
-    print(parent.servers().change(AdminGrpc.getUpdateSubjectMethod(), request, Repeatable.ALWAYS));
+    print(Servers.answer(parent.servers().patient().subjects().update(subject, settings)));
   }
 
   @Command(description = "Prints a subject's ids, messages, sizes and settings.")
@@ -85,9 +68,11 @@ final class SubjectsCommand {
   }
 
   private SubjectDescription description(String subject) throws InterruptedException {
-    DescribeSubjectRequest request =
-        DescribeSubjectRequest.newBuilder().setSubject(subject).build();
-    return parent.servers().ask(AdminGrpc.getDescribeSubjectMethod(), request);
+    return Servers.answer(subjects().describe(subject));
+  }
+
+  private Subjects subjects() {
+    return parent.servers().client().subjects();
   }
 
   private void print(SubjectDescription subject) {
@@ -163,25 +148,18 @@ final class SubjectsCommand {
     if (upToId != null && upToId < 1) {
       throw Failure.usage("--up-to " + upToId + ": ids start at 1; without it, all are removed");
     }
-    boolean ask = confirmation.needed(parent.terminal);
-    PurgeSubjectRequest request =
-        PurgeSubjectRequest.newBuilder()
-            .setSubject(subject)
-            .setUpToId(upToId == null ? 0 : upToId)
-            .build();
-    if (ask) {
+    if (confirmation.needed(parent.terminal)) {
       String removed =
           upToId == null
               ? "all messages of " + subject
               : "the messages of " + subject + " up to id " + upToId;
       confirm(confirmation, subject, removed);
     }
-    // Without an id, a repeat would also remove messages published since the first call.
-    Repeatable repeatable =
-        upToId == null ? Repeatable.IF_IT_CANNOT_HAVE_HAPPENED : Repeatable.ALWAYS;
-    Servers servers = parent.servers();
     long firstId =
-        servers.change(AdminGrpc.getPurgeSubjectMethod(), request, repeatable).getFirstId();
+        Servers.answer(
+            upToId == null
+                ? subjects().purge(subject, 0)
+                : parent.servers().patient().subjects().purge(subject, upToId));
     parent.print(
         "purged " + subject + ": the first id that may still exist is " + firstId,
         Json.object("subject", subject, "firstId", firstId));
@@ -207,7 +185,7 @@ final class SubjectsCommand {
       if (confirmation.needed(parent.terminal)) {
         confirm(confirmation, subject, subject + ", its messages and its settings");
       }
-      printDeleted(subject, Servers.answer(startDeletion(subject)).getNextId());
+      printDeleted(subject, Servers.answer(subjects().delete(subject)));
     } else if (subject == null && prefix != null) {
       deleteAll(prefix, confirmation);
     } else {
@@ -245,12 +223,11 @@ final class SubjectsCommand {
 
   /** Prints every deletion that succeeds before it reports a failure. */
   private void deleteTogether(List<String> subjects) throws InterruptedException {
-    List<CompletableFuture<DeleteSubjectResponse>> calls =
-        subjects.stream().map(this::startDeletion).toList();
+    List<CompletableFuture<Long>> calls = subjects.stream().map(subjects()::delete).toList();
     Failure failed = null;
     for (int i = 0; i < calls.size(); i++) {
       try {
-        printDeleted(subjects.get(i), Servers.answer(calls.get(i)).getNextId());
+        printDeleted(subjects.get(i), Servers.answer(calls.get(i)));
       } catch (Failure e) {
         if (e.exitCode() != ExitCode.NOT_FOUND) { // else another client has deleted it
           failed = e;
@@ -261,15 +238,6 @@ final class SubjectsCommand {
     if (failed != null) {
       throw failed;
     }
-  }
-
-  private CompletableFuture<DeleteSubjectResponse> startDeletion(String subject) {
-    DeleteSubjectRequest request = DeleteSubjectRequest.newBuilder().setSubject(subject).build();
-    // A repeat could delete messages that were published after the first call succeeded.
-    return parent
-        .servers()
-        .client()
-        .call(AdminGrpc.getDeleteSubjectMethod(), request, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
   }
 
   private void printDeleted(String subject, long nextId) {

@@ -3,21 +3,26 @@ package org.raftbroker.client;
 import com.google.protobuf.ByteString;
 import io.grpc.Channel;
 import io.grpc.ChannelCredentials;
+import io.grpc.ClientInterceptor;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.BrokerGrpc;
@@ -31,7 +36,10 @@ import org.raftbroker.proto.PublishResponse;
 /**
  * The client of a RaftBroker cluster. Thread-safe; one per process is enough. Give it the addresses
  * of several nodes: if a node fails, its calls are repeated at the next one. Failed calls throw, or
- * complete their future with, {@link BrokerClientException}.
+ * complete their future with, {@link BrokerClientException}. Cancelling a future ends its call.
+ *
+ * <p>Until a node has answered once, a call fails as soon as no address accepts a connection.
+ * Later, calls wait for the nodes to return.
  *
  * <pre>{@code
  * try (BrokerClient client = BrokerClient.connect("n1:9091", "n2:9091", "n3:9091")) {
@@ -54,6 +62,7 @@ public final class BrokerClient implements AutoCloseable {
 
   private final Nodes nodes;
   private final Times times;
+  private final UnaryOperator<PublishRequest> inject;
   private final Set<Publisher> publishers;
   private final OwnKeys keys = new OwnKeys();
 
@@ -61,9 +70,14 @@ public final class BrokerClient implements AutoCloseable {
   private final ScheduledExecutorService thread;
 
   private BrokerClient(
-      Nodes nodes, Times times, Set<Publisher> publishers, ScheduledExecutorService thread) {
+      Nodes nodes,
+      Times times,
+      UnaryOperator<PublishRequest> inject,
+      Set<Publisher> publishers,
+      ScheduledExecutorService thread) {
     this.nodes = nodes;
     this.times = times;
+    this.inject = inject;
     this.publishers = publishers;
     this.thread = thread;
   }
@@ -84,7 +98,7 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Returns this client with another {@link Builder#patience}. Closing either closes both. */
   public BrokerClient withPatience(Duration patience) {
-    return new BrokerClient(nodes, times.withPatience(patience), publishers, thread);
+    return new BrokerClient(nodes, times.withPatience(patience), inject, publishers, thread);
   }
 
   /**
@@ -110,9 +124,10 @@ public final class BrokerClient implements AutoCloseable {
    * @return the message's id
    */
   public CompletableFuture<Long> publish(PublishRequest message) {
-    PublishRequest keyed = keys.keyed(message);
-    return call(nodes::toPublishAt, BrokerGrpc.getPublishMethod(), keyed, Repeatable.ALWAYS)
-        .thenApply(this::published);
+    PublishRequest keyed = keys.keyed(inject.apply(message));
+    return UnaryCall.map(
+        call(nodes::toPublishAt, BrokerGrpc.getPublishMethod(), keyed, Repeatable.ALWAYS),
+        this::published);
   }
 
   private long published(PublishResponse response) {
@@ -122,7 +137,7 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Returns a stream for many publishes. The caller closes it. */
   public Publisher publisher() {
-    Publisher publisher = new Publisher(nodes, thread, times, publishers::remove);
+    Publisher publisher = new Publisher(nodes, thread, times, inject, publishers::remove);
     publishers.add(publisher);
     return publisher;
   }
@@ -157,7 +172,10 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Delivers a message at most once to the current subscribers on all nodes; stores nothing. */
   public CompletableFuture<BroadcastResponse> broadcast(PublishRequest message) {
-    return call(BrokerGrpc.getBroadcastMethod(), message, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
+    return call(
+        BrokerGrpc.getBroadcastMethod(),
+        inject.apply(message),
+        Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
   }
 
   /**
@@ -168,8 +186,14 @@ public final class BrokerClient implements AutoCloseable {
    */
   public CompletableFuture<Long> reserve(String subject, int count) {
     IncIdxRequest request = IncIdxRequest.newBuilder().setSubject(subject).setCount(count).build();
-    return call(BrokerGrpc.getIncIdxMethod(), request, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED)
-        .thenApply(IncIdxResponse::getNewIdx);
+    return UnaryCall.map(
+        call(BrokerGrpc.getIncIdxMethod(), request, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED),
+        IncIdxResponse::getNewIdx);
+  }
+
+  /** Returns the administration of subjects. */
+  public Subjects subjects() {
+    return new Subjects(this);
   }
 
   /** Calls any unary method, such as one of the administration, at the first node that accepts. */
@@ -218,6 +242,9 @@ public final class BrokerClient implements AutoCloseable {
     private Duration timeout = Duration.ofSeconds(60);
     private Duration attemptTimeout = Duration.ofSeconds(5);
     private @Nullable Duration patience;
+    private List<ClientInterceptor> interceptors = List.of();
+    private UnaryOperator<PublishRequest> inject = UnaryOperator.identity();
+    private Consumer<ClientEvent> observer = event -> {};
     private Function<String, ManagedChannelBuilder<?>> connector =
         address -> Grpc.newChannelBuilder(address, credentials);
 
@@ -236,6 +263,30 @@ public final class BrokerClient implements AutoCloseable {
      */
     public Builder credentials(ChannelCredentials credentials) {
       this.credentials = credentials;
+      return this;
+    }
+
+    /** Sets what returns the bearer token for the next call or stream. Default: no token. */
+    public Builder token(Supplier<String> token) {
+      this.interceptors = List.of(new BearerToken(token));
+      return this;
+    }
+
+    /** Sets what adds headers, such as a trace context, to each message on the caller's thread. */
+    public Builder inject(Consumer<Map<String, String>> injector) {
+      this.inject =
+          message -> {
+            Map<String, String> headers = new HashMap<>();
+            injector.accept(headers);
+            headers.putAll(message.getHeadersMap());
+            return message.toBuilder().putAllHeaders(headers).build();
+          };
+      return this;
+    }
+
+    /** Sets what receives events for metrics and logs, on any thread. It must not block. */
+    public Builder observe(Consumer<ClientEvent> observer) {
+      this.observer = observer;
       return this;
     }
 
@@ -282,8 +333,9 @@ public final class BrokerClient implements AutoCloseable {
     public BrokerClient build() {
       Duration patient = patience == null ? timeout : patience;
       return new BrokerClient(
-          new Nodes(addresses, this::connect),
+          new Nodes(addresses, this::connect, observer),
           new Times(timeout, patient, attemptTimeout),
+          inject,
           ConcurrentHashMap.newKeySet(),
           Executors.newSingleThreadScheduledExecutor(
               task -> {
@@ -296,6 +348,7 @@ public final class BrokerClient implements AutoCloseable {
     private ManagedChannel connect(String address) {
       return connector
           .apply(address)
+          .intercept(interceptors)
           // Callbacks here only hand over to other threads; an executor's thread would cost more.
           .directExecutor()
           // The client repeats calls itself, because it knows the other nodes.

@@ -12,6 +12,7 @@ import java.util.Iterator;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
@@ -30,6 +31,7 @@ public final class MessageStream implements AutoCloseable {
   private static final int REFILL_FRAMES = 4;
 
   private final ClientCall<SubscribeRequest, MessageBatch> call;
+  private final Consumer<MessageBatch> onFrame;
   // Bounded by the requested frames: at most WINDOW_FRAMES, InPlace and End.
   private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
   private Iterator<MessageResponse> batch = Collections.emptyIterator();
@@ -43,15 +45,22 @@ public final class MessageStream implements AutoCloseable {
 
   private record End(Status status, Metadata trailers) implements Event {}
 
-  private MessageStream(ClientCall<SubscribeRequest, MessageBatch> call) {
+  private MessageStream(
+      ClientCall<SubscribeRequest, MessageBatch> call, Consumer<MessageBatch> onFrame) {
     this.call = call;
+    this.onFrame = onFrame;
   }
 
   /** Starts the call. {@link #awaitInPlace} reports whether the node accepts it. */
   public static MessageStream open(Channel channel, SubscribeRequest request) {
+    return open(channel, request, frame -> {});
+  }
+
+  static MessageStream open(
+      Channel channel, SubscribeRequest request, Consumer<MessageBatch> onFrame) {
     ClientCall<SubscribeRequest, MessageBatch> call =
         channel.newCall(BrokerGrpc.getSubscribeBatchesMethod(), CallOptions.DEFAULT);
-    MessageStream stream = new MessageStream(call);
+    MessageStream stream = new MessageStream(call, onFrame);
     call.start(stream.new Listener(), new Metadata());
     call.request(WINDOW_FRAMES);
     call.sendMessage(request);
@@ -96,6 +105,7 @@ public final class MessageStream implements AutoCloseable {
     Event event = events.take();
     if (event instanceof Frame frame) {
       refill();
+      onFrame.accept(frame.batch);
       return frame.batch;
     }
     if (event instanceof End end) {

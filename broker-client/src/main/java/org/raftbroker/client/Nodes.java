@@ -4,10 +4,12 @@ import io.grpc.Channel;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
+import java.lang.System.Logger.Level;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -21,12 +23,41 @@ final class Nodes implements AutoCloseable {
   private final List<String> addresses;
   private final Function<String, ManagedChannel> connect;
   private final Map<String, ManagedChannel> channels = new HashMap<>();
+  private final Consumer<ClientEvent> observer;
+  private volatile boolean answered;
   private @Nullable String leader;
   private boolean closed;
 
-  Nodes(List<String> addresses, Function<String, ManagedChannel> connect) {
+  Nodes(
+      List<String> addresses,
+      Function<String, ManagedChannel> connect,
+      Consumer<ClientEvent> observer) {
     this.addresses = new ArrayList<>(addresses);
     this.connect = connect;
+    this.observer = observer;
+  }
+
+  /** Returns whether any node has ever answered, which shows that the addresses are right. */
+  boolean haveAnswered() {
+    return answered;
+  }
+
+  /** Learns from an event, and passes it to the observer. */
+  void report(ClientEvent event) {
+    BrokerClientException failure = event.failure();
+    if (failure == null || !failure.reason().isEmpty()) {
+      answered = true;
+    }
+    try {
+      observer.accept(event);
+    } catch (RuntimeException e) {
+      System.getLogger(BrokerClient.class.getName()).log(Level.ERROR, "the observer failed", e);
+    }
+  }
+
+  /** Ends gRPC's own pauses between connection attempts, which grow to two minutes. */
+  synchronized void reconnect() {
+    channels.values().forEach(ManagedChannel::resetConnectBackoff);
   }
 
   synchronized int count() {

@@ -30,6 +30,7 @@ import org.raftbroker.proto.PublishStreamResponse;
  * state here. gRPC's callbacks hand over to it.
  */
 final class PublishStream {
+  private static final String METHOD = "PublishStream";
   private static final int MAX_FRAME_MESSAGES = 256;
   private static final int MAX_FRAME_BYTES = 512 * 1024;
   private static final Duration TICK = Duration.ofMillis(500);
@@ -126,6 +127,7 @@ final class PublishStream {
       return; // the answer belongs to an abandoned call
     }
     lastProgressNanos = System.nanoTime();
+    nodes.report(ClientEvent.frame(METHOD, from.node, response.getResultsCount()));
     Deque<PendingPublish> elsewhere = new ArrayDeque<>();
     BrokerClientException outage = null;
     for (PublishResult result : response.getResultsList()) {
@@ -183,6 +185,7 @@ final class PublishStream {
       return;
     }
     attempt = null;
+    nodes.report(ClientEvent.broken(METHOD, why));
     if (!why.isOutage() && !why.isHarmless()) {
       failAll(why);
       return;
@@ -203,7 +206,7 @@ final class PublishStream {
   /** After all nodes have failed, fails messages whose patience ends before the next attempt. */
   private void failImpatient(BrokerClientException why, long nextNanos) {
     for (PendingPublish message : unanswered) {
-      if (message.impatient(nextNanos)) {
+      if (message.impatient(nextNanos) || rounds.isHopeless()) {
         message.id().completeExceptionally(why);
       }
     }
@@ -216,6 +219,7 @@ final class PublishStream {
 
   private void tick() {
     long now = System.nanoTime();
+    String node = attempt == null ? nodes.toPublishAt() : attempt.node;
     for (PendingPublish message : unanswered) {
       if (message.late(now)) {
         // The message keeps its place in the queue, because its answer may still arrive.
@@ -223,10 +227,11 @@ final class PublishStream {
             .id()
             .completeExceptionally(
                 BrokerClientException.timeout(
-                    "no answer to a publish on "
+                    node
+                        + ": no answer to a publish on "
                         + message.request().getSubject()
                         + " in time; the message may have been published",
-                    ""));
+                    node));
       }
     }
     Attempt silent = attempt;

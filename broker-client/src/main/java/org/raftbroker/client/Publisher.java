@@ -5,6 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.raftbroker.proto.PublishRequest;
 
 /**
@@ -25,6 +26,7 @@ public final class Publisher implements AutoCloseable {
 
   private final PublishStream stream;
   private final Times times;
+  private final UnaryOperator<PublishRequest> inject;
   private final Consumer<Publisher> onClose;
   private final OwnKeys keys = new OwnKeys();
 
@@ -34,9 +36,14 @@ public final class Publisher implements AutoCloseable {
   private boolean closed;
 
   Publisher(
-      Nodes nodes, ScheduledExecutorService thread, Times times, Consumer<Publisher> onClose) {
+      Nodes nodes,
+      ScheduledExecutorService thread,
+      Times times,
+      UnaryOperator<PublishRequest> inject,
+      Consumer<Publisher> onClose) {
     this.stream = new PublishStream(nodes, thread, times.attemptTimeout());
     this.times = times;
+    this.inject = inject;
     this.onClose = onClose;
   }
 
@@ -56,6 +63,7 @@ public final class Publisher implements AutoCloseable {
    *     published
    */
   public CompletableFuture<Long> publish(PublishRequest message) throws InterruptedException {
+    PublishRequest request = inject.apply(message);
     PendingPublish pending;
     synchronized (this) {
       long bytes = message.getBody().size();
@@ -67,7 +75,7 @@ public final class Publisher implements AutoCloseable {
       if (closed) {
         throw new IllegalStateException("the publisher is closed");
       }
-      pending = new PendingPublish(keys.keyed(message), System.nanoTime(), times);
+      pending = new PendingPublish(keys.keyed(request), System.nanoTime(), times);
       unanswered++;
       unansweredBytes += bytes;
       // Under the lock, so that messages are sent in the order of the calls.

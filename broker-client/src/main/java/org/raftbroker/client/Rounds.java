@@ -1,5 +1,6 @@
 package org.raftbroker.client;
 
+import io.grpc.Status.Code;
 import java.time.Duration;
 
 /**
@@ -13,6 +14,7 @@ final class Rounds {
 
   private final Nodes nodes;
   private int failed;
+  private boolean timedOut;
   private long pauseMillis = FIRST_PAUSE_MILLIS;
 
   Rounds(Nodes nodes) {
@@ -29,12 +31,19 @@ final class Rounds {
     // A node that asks for a pause is healthy, so the call stays there.
     if (!failure.wantsPause()) {
       nodes.failed(failure.node());
+      timedOut |= failure.code() == Code.DEADLINE_EXCEEDED;
       if (++failed < nodes.count()) {
         return Duration.ZERO;
       }
       failed = 0;
+      nodes.reconnect();
     }
     return pause(failure.retryAfter().orElse(Duration.ZERO));
+  }
+
+  /** Returns, after a round, whether the addresses are probably wrong: no node was ever found. */
+  boolean isHopeless() {
+    return !nodes.haveAnswered() && !timedOut;
   }
 
   /** Starts over after a success. */

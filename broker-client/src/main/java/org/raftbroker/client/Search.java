@@ -52,7 +52,7 @@ final class Search {
         wait.isZero()
             ? times.timeout()
             : Collections.min(List.of(times.patience(), times.timeout()));
-    if (elapsed().plus(wait).compareTo(bound) >= 0) {
+    if (elapsed().plus(wait).compareTo(bound) >= 0 || (!wait.isZero() && rounds.isHopeless())) {
       throw most;
     }
     return wait;

@@ -5,6 +5,7 @@ import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
@@ -16,6 +17,8 @@ import org.raftbroker.proto.SubscribeRequest;
  * <p>One thread calls {@link #next}; any thread may close it.
  */
 public final class Subscription implements AutoCloseable {
+  private static final String METHOD = "SubscribeBatches";
+
   private final Nodes nodes;
   private final SubscriptionOptions options;
   private final Times times;
@@ -78,8 +81,17 @@ public final class Subscription implements AutoCloseable {
   }
 
   private void advance(MessageResponse frame) {
-    long seen = frame.hasProgress() ? frame.getProgress().getHeadId() : frame.getId();
-    nextId = Math.max(nextId, seen + 1);
+    if (frame.getId() != 0) {
+      nextId = frame.getId() + 1;
+    } else if (frame.hasProgress() && options.start().equals(StartAt.newMessages())) {
+      // "New" would be later after a break. All other starts keep their meaning.
+      nextId = Math.max(nextId, frame.getProgress().getHeadId() + 1);
+    }
+  }
+
+  private void report(MessageBatch batch) {
+    long messages = batch.getMessagesList().stream().filter(frame -> !frame.hasProgress()).count();
+    nodes.report(ClientEvent.frame(METHOD, node, (int) messages));
   }
 
   private void resume(StatusRuntimeException broken) throws InterruptedException {
@@ -87,6 +99,7 @@ public final class Subscription implements AutoCloseable {
       throw closed();
     }
     BrokerClientException failure = BrokerClientException.of(broken, node);
+    nodes.report(ClientEvent.broken(METHOD, failure));
     boolean ended = broken.getStatus().isOk(); // a node may end a stream; that is not a refusal
     if (options.resumeFor().isZero() || !(ended || failure.isOutage() || failure.isHarmless())) {
       throw failure;
@@ -106,6 +119,7 @@ public final class Subscription implements AutoCloseable {
         return;
       } catch (StatusRuntimeException e) {
         BrokerClientException failure = BrokerClientException.of(e, candidate);
+        nodes.report(ClientEvent.broken(METHOD, failure));
         if (closed || !(failure.isOutage() || failure.isHarmless())) {
           throw failure;
         }
@@ -119,7 +133,7 @@ public final class Subscription implements AutoCloseable {
     SubscribeRequest from = (nextId > 0 ? StartAt.id(nextId) : options.start()).request();
     SubscribeRequest request =
         from.toBuilder().setSubject(options.subject()).setProgress(true).build();
-    MessageStream opened = MessageStream.open(nodes.channel(candidate), request);
+    MessageStream opened = MessageStream.open(nodes.channel(candidate), request, this::report);
     try {
       opened.awaitInPlace(share);
     } catch (StatusRuntimeException | InterruptedException e) {
@@ -127,6 +141,7 @@ public final class Subscription implements AutoCloseable {
       throw e;
     }
     node = candidate;
+    nodes.report(ClientEvent.frame(METHOD, node, 0));
     stream = opened;
     if (closed) {
       opened.close();

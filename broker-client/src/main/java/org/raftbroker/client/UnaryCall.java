@@ -1,6 +1,7 @@
 package org.raftbroker.client;
 
 import io.grpc.CallOptions;
+import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
@@ -9,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -25,16 +27,33 @@ record UnaryCall<Q, A>(
     Repeatable repeatable,
     Search search,
     CompletableFuture<A> answer) {
+  /** Converts an answer. Unlike with {@code thenApply}, cancelling the result cancels the call. */
+  static <A, R> CompletableFuture<R> map(CompletableFuture<A> answer, Function<A, R> convert) {
+    CompletableFuture<R> result = answer.thenApply(convert);
+    var unused = result.whenComplete((value, failure) -> answer.cancel(false));
+    return result;
+  }
+
   /** Sends the request to {@code node}; {@code answer} completes now or after later attempts. */
   void attempt() {
+    if (answer.isDone()) {
+      return; // cancelled
+    }
     String to = node.get();
     // A silent node may have received the request, so only repeatable requests go elsewhere.
     Duration share = repeatable == Repeatable.ALWAYS ? search.share() : search.left();
     CallOptions options =
         CallOptions.DEFAULT.withDeadlineAfter(Math.max(1, share.toNanos()), TimeUnit.NANOSECONDS);
     try {
-      ClientCalls.asyncUnaryCall(
-          nodes.channel(to).newCall(method, options), request, new Answer(to));
+      ClientCall<Q, A> call = nodes.channel(to).newCall(method, options);
+      ClientCalls.asyncUnaryCall(call, request, new Answer(to));
+      var unused =
+          answer.whenComplete(
+              (value, failure) -> {
+                if (failure != null) {
+                  call.cancel("the caller no longer waits", null);
+                }
+              });
     } catch (RuntimeException e) {
       answer.completeExceptionally(e); // for example, because the client is closed
     }
@@ -59,6 +78,7 @@ record UnaryCall<Q, A>(
 
   private final class Answer implements StreamObserver<A> {
     private final String node;
+    private final long startNanos = System.nanoTime();
     private @Nullable A value;
 
     Answer(String node) {
@@ -72,12 +92,23 @@ record UnaryCall<Q, A>(
 
     @Override
     public void onError(Throwable cause) {
-      failed(BrokerClientException.of(cause, node));
+      if (!answer.isDone()) {
+        BrokerClientException failure = BrokerClientException.of(cause, node);
+        report(0, failure);
+        failed(failure);
+      }
     }
 
     @Override
     public void onCompleted() {
+      report(1, null);
       answer.complete(value); // gRPC has checked that there is a value
+    }
+
+    private void report(int count, @Nullable BrokerClientException failure) {
+      Duration duration = Duration.ofNanos(System.nanoTime() - startNanos);
+      String name = String.valueOf(method.getBareMethodName());
+      nodes.report(new ClientEvent(name, node, count, duration, failure));
     }
   }
 }

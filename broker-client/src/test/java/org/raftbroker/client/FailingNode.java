@@ -23,6 +23,7 @@ import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.IncIdxResponse;
 import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.Progress;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.PublishResult;
@@ -115,10 +116,15 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
 
   @Override
   public void subscribeBatches(SubscribeRequest request, StreamObserver<MessageBatch> response) {
+    if (request.getFromId() > 1) {
+      var progress = MessageResponse.newBuilder().setProgress(Progress.newBuilder().setHeadId(1));
+      response.onNext(MessageBatch.newBuilder().addMessages(progress).build());
+    }
     if (fails()) {
       response.onError(StatusProto.toStatusRuntimeException(failure));
     } else {
-      response.onNext(MessageBatch.newBuilder().addMessages(message(request.getSubject())).build());
+      var first = message(request.getSubject()).toBuilder().setId(Math.max(1, request.getFromId()));
+      response.onNext(MessageBatch.newBuilder().addMessages(first).build());
     }
   }
 

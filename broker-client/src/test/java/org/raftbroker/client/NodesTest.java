@@ -20,7 +20,8 @@ class NodesTest {
   private static Nodes nodes(String... addresses) {
     return new Nodes(
         List.of(addresses),
-        address -> Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build());
+        address -> Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build(),
+        event -> {});
   }
 
   @Test

@@ -82,6 +82,15 @@ class PatienceTest {
     }
   }
 
+  @Test
+  void aSubscriptionFromAFutureIdResumesThereAndNotAtTheHead() throws Exception {
+    try (FailingNode node = FailingNode.failing(1, NO_QUORUM);
+        BrokerClient client = impatient(node.address());
+        Subscription orders = client.subscribe("orders", StartAt.id(100))) {
+      assertThat(orders.next().getId()).isEqualTo(100);
+    }
+  }
+
   /** This happened when a node was killed between two calls. */
   @Test
   void aConnectionThatWasJustClosedIsAnOutage() throws Exception {

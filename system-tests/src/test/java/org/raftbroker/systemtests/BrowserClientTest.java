@@ -138,7 +138,7 @@ class BrowserClientTest {
     browser.click("#publish-button");
     await("the reason", () -> browser.text("#publish-state").contains("SUBJECT_INVALID"));
     assertThat(browser.text("#publish-state"))
-        .matches("INVALID_ARGUMENT SUBJECT_INVALID: .*\"web\\.\\.refused\".*");
+        .matches("https:.*: INVALID_ARGUMENT SUBJECT_INVALID: .*\"web\\.\\.refused\".*");
     browser.click("#watch-button");
     await("the same reason", () -> browser.text("#watch-state").contains("SUBJECT_INVALID"));
 
@@ -160,7 +160,7 @@ class BrowserClientTest {
     browser.click("#fetch .primary");
     await(
         "a missing message is reported",
-        () -> browser.text("#fetch-state").startsWith("NOT_FOUND ID_NOT_PUBLISHED: "));
+        () -> browser.text("#fetch-state").contains("NOT_FOUND ID_NOT_PUBLISHED: "));
   }
 
   @Test
@@ -206,7 +206,7 @@ class BrowserClientTest {
           complaints.addAll(browser.complaints());
           return complaints.stream().anyMatch(line -> line.contains("blocked by CORS policy"));
         });
-    assertThat(browser.text("#publish-state")).isEqualTo("Publishing 1 of 1.");
+    await("so does the page", () -> browser.text("#publish-state").contains("origin"));
     assertThat(cluster.client(1).publish("web.elsewhere", "the first")).isEqualTo(1);
   }
 

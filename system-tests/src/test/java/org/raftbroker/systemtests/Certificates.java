@@ -47,10 +47,19 @@ final class Certificates {
    * certificates.
    */
   void writeServers(Path directory) {
+    write(directory, server);
+  }
+
+  /** Writes the same files for a client with this name. */
+  void writeClients(Path directory, String name) {
+    write(directory, signed(new CertificateBuilder().subject("CN=" + name)));
+  }
+
+  private void write(Path directory, X509Bundle own) {
     try {
       Files.createDirectories(directory);
-      Files.writeString(directory.resolve("tls.crt"), server.getCertificatePathPEM());
-      Files.writeString(directory.resolve("tls.key"), server.getPrivateKeyPEM());
+      Files.writeString(directory.resolve("tls.crt"), own.getCertificatePathPEM());
+      Files.writeString(directory.resolve("tls.key"), own.getPrivateKeyPEM());
       Files.writeString(directory.resolve("ca.crt"), authority.getCertificatePEM());
     } catch (IOException e) {
       throw new UncheckedIOException(e);

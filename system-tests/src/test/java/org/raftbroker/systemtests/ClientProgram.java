@@ -50,9 +50,7 @@ final class ClientProgram implements AutoCloseable {
       if (BUILT.contains(name)) {
         return;
       }
-      try (ClientProgram build =
-          launch(
-              List.of(CLIENTS.resolve("build").toString(), name), ProcessBuilder.Redirect.PIPE)) {
+      try (ClientProgram build = launch(List.of(CLIENTS.resolve("build").toString(), name))) {
         int code = build.awaitEnd(Duration.ofMinutes(10));
         String said = String.join("\n", build.printed()) + "\n" + build.complaints();
         if (code == NOT_TO_BE_HAD) {
@@ -67,19 +65,14 @@ final class ClientProgram implements AutoCloseable {
     }
   }
 
-  /** Returns the directory of a client. */
+  /** Returns the project into which a client is installed. */
   static Path directory(String name) {
-    return CLIENTS.resolve(name);
+    return CLIENTS.resolve("target").resolve(name);
   }
 
   /** Starts a client that {@link #build} has built. */
   static ClientProgram start(String name, String... arguments) {
-    return launch(command(name, arguments), ProcessBuilder.Redirect.PIPE);
-  }
-
-  /** Starts a client that reads its input from a file, because it may exit without reading any. */
-  static ClientProgram startWithInput(Path input, String name, String... arguments) {
-    return launch(command(name, arguments), ProcessBuilder.Redirect.from(input.toFile()));
+    return launch(command(name, arguments));
   }
 
   private static List<String> command(String name, String... arguments) {
@@ -88,9 +81,9 @@ final class ClientProgram implements AutoCloseable {
     return command;
   }
 
-  private static ClientProgram launch(List<String> command, ProcessBuilder.Redirect input) {
+  private static ClientProgram launch(List<String> command) {
     try {
-      return new ClientProgram(new ProcessBuilder(command).redirectInput(input).start());
+      return new ClientProgram(new ProcessBuilder(command).start());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -103,24 +96,18 @@ final class ClientProgram implements AutoCloseable {
     return thread;
   }
 
-  /** Sends further lines of input. */
-  void input(List<String> lines) {
+  /** Sends a line of input. */
+  void input(String line) {
     try {
-      for (String line : lines) {
-        input.write(line + "\n");
-      }
+      input.write(line + "\n");
       input.flush();
     } catch (IOException e) {
       throw new UncheckedIOException("it has ended: " + complaints(), e);
     }
   }
 
-  void endOfInput() {
-    try {
-      input.close();
-    } catch (IOException e) {
-      throw new UncheckedIOException("it has ended: " + complaints(), e);
-    }
+  void forgetPrinted() {
+    output.clear();
   }
 
   boolean isRunning() {

@@ -126,6 +126,8 @@ final class Envoy implements AutoCloseable {
             directory.resolve(place.bootstrap).toString(),
             "--concurrency",
             "2",
+            "--file-flush-interval-msec",
+            "100",
             "--disable-hot-restart",
             "--reject-unknown-dynamic-fields");
   }

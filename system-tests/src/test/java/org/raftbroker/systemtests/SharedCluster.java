@@ -80,8 +80,10 @@ final class SharedCluster
     if (shape == null) {
       return holder(context.getRoot(), ClusterSpec.DEFAULT, "shared");
     }
-    ExtensionContext ofClass =
-        context.getTestMethod().isPresent() ? context.getParent().orElseThrow() : context;
+    ExtensionContext ofClass = context;
+    while (ofClass.getParent().orElseThrow().getTestClass().isPresent()) {
+      ofClass = ofClass.getParent().orElseThrow();
+    }
     return holder(
         ofClass,
         new ClusterSpec(shape.nodes(), shape.shards(), ""),

@@ -1,4 +1,4 @@
-import { Client, type Message, newKey, type Start } from "./index.js";
+import { Client, type Message, newKey, type Start } from "raftbroker/web";
 
 const KEPT_MESSAGES = 200;
 
@@ -40,10 +40,6 @@ function say(place: HTMLElement, text: string, kind: "good" | "bad" = "good"): v
   place.className = kind;
 }
 
-function bodyOf(message: Message): string {
-  return new TextDecoder().decode(message.body);
-}
-
 function textOf(failure: unknown): string {
   return failure instanceof Error ? failure.message : String(failure);
 }
@@ -82,7 +78,7 @@ class Watch {
     subject.readOnly = true;
     say(this.state, `Watching ${subject.value}.`);
     try {
-      for await (const message of servers.client().subscribe(subject.value, start, stop.signal)) {
+      for await (const message of servers.client().subscribe(subject.value, start, stop)) {
         this.show(message);
         this.nextId = Math.max(this.nextId, message.id + 1);
       }
@@ -125,7 +121,7 @@ class Watch {
     time.textContent = message.publishedAt.toLocaleTimeString();
     const body = document.createElement("span");
     // textContent, not innerHTML: a message must not add HTML to the page.
-    body.textContent = bodyOf(message);
+    body.textContent = message.text();
     row.append(id, time, body);
     this.messages.prepend(row);
     if (this.messages.childElementCount > KEPT_MESSAGES) {
@@ -200,7 +196,7 @@ class Fetching {
     say(this.state, "Fetching.");
     try {
       const message = await servers.client().fetch(subject.value, this.id.valueAsNumber);
-      say(this.state, `${message.id}: ${bodyOf(message)}`);
+      say(this.state, `${message.id}: ${message.text()}`);
     } catch (failure) {
       say(this.state, textOf(failure), "bad");
     }

@@ -1,0 +1,44 @@
+package org.raftbroker.client;
+
+import io.grpc.CallCredentials;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+
+/** Adds the current token to each call of a channel. */
+final class BearerToken extends CallCredentials implements ClientInterceptor {
+  private static final Metadata.Key<String> AUTHORIZATION =
+      Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
+
+  private final Supplier<String> token;
+
+  BearerToken(Supplier<String> token) {
+    this.token = token;
+  }
+
+  @Override
+  public <Q, A> ClientCall<Q, A> interceptCall(
+      MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
+    return next.newCall(method, options.withCallCredentials(this));
+  }
+
+  @Override
+  public void applyRequestMetadata(RequestInfo request, Executor mayBlock, MetadataApplier call) {
+    mayBlock.execute(
+        () -> {
+          try {
+            Metadata headers = new Metadata();
+            headers.put(AUTHORIZATION, "Bearer " + token.get());
+            call.apply(headers);
+          } catch (RuntimeException e) {
+            call.fail(Status.UNAUTHENTICATED.withDescription("no token: " + e).withCause(e));
+          }
+        });
+  }
+}

@@ -1,0 +1,178 @@
+// Driver lets the tests use the client. Their class ClientDriver defines the commands.
+package main
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"raftbroker.org/raftbroker"
+)
+
+type traceKey struct{}
+
+type driver struct {
+	ctx         context.Context
+	client      *raftbroker.Client
+	unsubscribe context.CancelFunc
+	subscriber  sync.WaitGroup
+}
+
+func main() {
+	d := driver{ctx: context.Background()}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		words := strings.Split(lines.Text(), " ")
+		if answer, err := d.run(words[0], words[1], words[2:]); err != nil {
+			fmt.Println("answer error", raftbroker.ReasonOf(err), err)
+		} else {
+			fmt.Println("answer", answer)
+		}
+	}
+}
+
+func (d *driver) run(command, subject string, rest []string) (any, error) {
+	switch command {
+	case "connect":
+		return "ok", d.connect(subject, millis(rest[0]), rest[1])
+	case "close":
+		return "ok", d.client.Close()
+	case "trace":
+		d.ctx = context.WithValue(d.ctx, traceKey{}, subject)
+		return "ok", nil
+	case "publish":
+		return d.client.Publish(d.ctx, subject, []byte(rest[0]), raftbroker.WithKey(rest[1]), raftbroker.WithExpiration(millis(rest[2])))
+	case "cancel":
+		ctx, cancel := context.WithCancel(d.ctx)
+		time.AfterFunc(100*time.Millisecond, cancel)
+		_, err := d.client.Publish(ctx, subject, nil)
+		return errors.Is(err, context.Canceled), nil
+	case "stream":
+		return d.stream(subject, number(rest[0]))
+	case "fetch":
+		message, err := d.client.Fetch(d.ctx, subject, number(rest[0]))
+		return fmt.Sprint(message.ID, " ", string(message.Body), " ", message.Headers["traceparent"]), err
+	case "subscribe":
+		d.subscribe(subject, number(rest[0]))
+		return "ok", nil
+	case "unsubscribe":
+		d.unsubscribe()
+		d.subscriber.Wait()
+		return "ok", nil
+	case "broadcast":
+		reach, err := d.client.Broadcast(d.ctx, subject, []byte(rest[0]))
+		return reach.Subscriptions, err
+	case "reserve":
+		return d.client.Reserve(d.ctx, subject, int32(number(rest[0])))
+	case "create":
+		return described(d.client.Subjects().Create(d.ctx, subject, &raftbroker.SubjectSettings{MaxMessages: new(number(rest[0]))}))
+	case "update":
+		return described(d.client.Subjects().Update(d.ctx, subject, &raftbroker.SubjectSettings{MaxMessages: new(number(rest[0]))}))
+	case "describe":
+		return described(d.client.Subjects().Describe(d.ctx, subject))
+	case "list":
+		return d.list(subject)
+	case "purge":
+		return d.client.Subjects().Purge(d.ctx, subject, number(rest[0]))
+	case "delete":
+		return d.client.Subjects().Delete(d.ctx, subject)
+	}
+	panic("no command " + command)
+}
+
+func (d *driver) connect(addresses string, timeout time.Duration, secrets string) error {
+	d.ctx = context.Background()
+	config := raftbroker.Config{
+		Addresses: strings.Split(addresses, ","),
+		Timeout:   timeout,
+		Inject: func(ctx context.Context, headers map[string]string) {
+			if trace, ok := ctx.Value(traceKey{}).(string); ok {
+				headers["traceparent"] = trace
+			}
+		},
+		Observe: func(e raftbroker.Event) {
+			fmt.Println("event", e.Method, e.Node, e.Count, e.Duration > 0, e.Err == nil)
+		},
+	}
+	if secrets != "" {
+		own := must(tls.LoadX509KeyPair(secrets+"/tls.crt", secrets+"/tls.key"))
+		config.TLS = &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{own}}
+		config.TLS.RootCAs.AppendCertsFromPEM(must(os.ReadFile(secrets + "/ca.crt")))
+		config.Token = func(context.Context) (string, error) { return string(must(os.ReadFile(secrets + "/token"))), nil }
+	}
+	client, err := raftbroker.NewWith(config)
+	if err == nil {
+		d.client = client
+	}
+	return err
+}
+
+func (d *driver) stream(subject string, count int64) (string, error) {
+	publisher := d.client.NewPublisher()
+	var messages []*raftbroker.Pending
+	for i := range count {
+		messages = append(messages, publisher.Publish(d.ctx, subject, fmt.Append(nil, i+1)))
+	}
+	publisher.Close()
+	var ids []string
+	for _, message := range messages {
+		id, err := message.ID(d.ctx)
+		if err != nil {
+			return "", err
+		}
+		ids = append(ids, fmt.Sprint(id))
+	}
+	return strings.Join(ids, ","), nil
+}
+
+func (d *driver) subscribe(subject string, from int64) {
+	start := raftbroker.FromNow()
+	if from > 0 {
+		start = raftbroker.FromID(from)
+	}
+	var ctx context.Context
+	ctx, d.unsubscribe = context.WithCancel(d.ctx)
+	messages := d.client.Subscribe(ctx, subject, start, raftbroker.OnProgress(func(head int64) { fmt.Println("progress", head) }))
+	d.subscriber.Go(func() {
+		for message, err := range messages {
+			if err == nil {
+				fmt.Println("received", message.ID, string(message.Body))
+			} else if !errors.Is(err, context.Canceled) {
+				fmt.Println("ended error", raftbroker.ReasonOf(err), err)
+			}
+		}
+	})
+}
+
+func (d *driver) list(prefix string) (string, error) {
+	var names []string
+	for subject, err := range d.client.Subjects().List(d.ctx, prefix) {
+		if err != nil {
+			return "", err
+		}
+		names = append(names, subject.GetSubject())
+	}
+	return strings.Join(names, ","), nil
+}
+
+func described(subject *raftbroker.SubjectDescription, err error) (string, error) {
+	return fmt.Sprint(subject.GetLastId(), subject.GetSettings().GetMaxMessages()), err
+}
+
+func number(text string) int64 { return must(strconv.ParseInt(text, 10, 64)) }
+
+func millis(text string) time.Duration { return time.Duration(number(text)) * time.Millisecond }
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}

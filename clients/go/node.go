@@ -1,0 +1,70 @@
+package raftbroker
+
+import (
+	"fmt"
+	"regexp"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+
+	"raftbroker.org/raftbroker/contract"
+)
+
+const (
+	// connectTimeout limits a connection attempt, for example to a host that drops packets.
+	connectTimeout = 2 * time.Second
+	// longestReconnectPause limits gRPC's own pause between connection attempts. By default it grows to two minutes, during
+	// which the client would not use a node that is back.
+	longestReconnectPause = 2 * time.Second
+	// A connection that was silent for keepaliveTime is pinged, and closed if no answer comes within keepaliveTimeout. Nodes
+	// disconnect clients that ping more often than every 10 s.
+	keepaliveTime    = 20 * time.Second
+	keepaliveTimeout = 5 * time.Second
+	// maxMessageBytes is above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
+	maxMessageBytes = 16 << 20
+)
+
+var hostAndPort = regexp.MustCompile(`^(\[\S+]|[^:\s/,]+):\d{1,5}$`)
+
+// node is one node and the connection to it.
+type node struct {
+	address    string
+	connection *grpc.ClientConn
+	broker     contract.BrokerClient
+}
+
+func newNode(address string, config Config) (*node, error) {
+	if !hostAndPort.MatchString(address) {
+		return nil, fmt.Errorf("%q is not HOST:PORT; give each address separately", address)
+	}
+	security := insecure.NewCredentials()
+	if config.TLS != nil {
+		security = credentials.NewTLS(config.TLS)
+	}
+	options := []grpc.DialOption{
+		grpc.WithTransportCredentials(security),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff: backoff.Config{
+				BaseDelay:  100 * time.Millisecond,
+				Multiplier: 1.6,
+				Jitter:     0.2,
+				MaxDelay:   longestReconnectPause,
+			},
+			MinConnectTimeout: connectTimeout,
+		}),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
+	}
+	if config.Token != nil {
+		options = append(options, grpc.WithPerRPCCredentials(bearer(config.Token)))
+	}
+	connection, err := grpc.NewClient(address, options...)
+	if err != nil {
+		return nil, fmt.Errorf("address %q: %w", address, err)
+	}
+	return &node{address, connection, contract.NewBrokerClient(connection)}, nil
+}

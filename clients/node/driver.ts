@@ -1,0 +1,92 @@
+// Lets the tests use the client. Their class ClientDriver defines the commands.
+import { readFileSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { BrokerError, Client, type Message, type SubjectDescription } from "raftbroker";
+
+let client: Client;
+let trace = {};
+let subscription: AsyncGenerator<Message, void>;
+
+function say(...words: unknown[]): void {
+  console.log(words.join(" "));
+}
+
+function failed(error: Error): string {
+  return `error ${error instanceof BrokerError ? error.reason : ""} ${error.message}`;
+}
+
+function described(subject: SubjectDescription): string {
+  return `${subject.lastId} ${subject.settings?.maxMessages}`;
+}
+
+async function receive(): Promise<void> {
+  for await (const message of subscription) {
+    say("received", message.id, message.text());
+  }
+}
+
+const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
+  async connect(addresses, millis, secrets) {
+    const read = (name: string) => readFileSync(`${secrets}/${name}`, "utf8");
+    trace = {};
+    client = new Client(addresses.includes(";") ? (addresses as never) : addresses.split(","), {
+      timeoutMillis: Number(millis),
+      inject: (headers) => Object.assign(headers, trace),
+      observe: (e) => say("event", e.method, e.node, e.count, e.millis > 0, e.error === undefined),
+      ...(secrets && {
+        tls: { ca: read("ca.crt"), cert: read("tls.crt"), key: read("tls.key") },
+        token: () => read("token"),
+      }),
+    });
+  },
+  close: async () => client.close(),
+  async trace(traceparent) {
+    trace = { traceparent };
+  },
+  publish: (subject, body, key, millis) =>
+    client.publish(subject, body, { key, expirationSeconds: Number(millis) / 1000 }),
+  cancel(subject) {
+    const signal = AbortSignal.timeout(100);
+    return client.publish(subject, "", { signal }).catch((error) => error === signal.reason);
+  },
+  async stream(subject, count) {
+    const publisher = client.publisher();
+    const ids = [];
+    for (let body = 1; body <= Number(count); body++) {
+      ids.push((await publisher.publish(subject, String(body))).id);
+    }
+    await publisher.close();
+    return Promise.all(ids);
+  },
+  async fetch(subject, id) {
+    const message = await client.fetch(subject, Number(id));
+    return `${message.id} ${message.text()} ${message.headers.traceparent ?? ""}`;
+  },
+  async subscribe(subject, from) {
+    const start = from === "0" ? "now" : { id: Number(from) };
+    subscription = client.subscribe(subject, start, { onProgress: (id) => say("progress", id) });
+    receive().catch((error) => say("ended", failed(error)));
+  },
+  async unsubscribe() {
+    await subscription.return();
+  },
+  broadcast: async (subject, body) => (await client.broadcast(subject, body)).subscriptions,
+  reserve: (subject, count) => client.reserve(subject, Number(count)),
+  create: (name, max) => client.subjects.create(name, { maxMessages: BigInt(max) }).then(described),
+  update: (name, max) => client.subjects.update(name, { maxMessages: BigInt(max) }).then(described),
+  describe: (subject) => client.subjects.describe(subject).then(described),
+  async list(prefix) {
+    const names = [];
+    for await (const { subject } of client.subjects.list(prefix)) {
+      names.push(subject);
+    }
+    return names;
+  },
+  purge: (subject, id) => client.subjects.purge(subject, Number(id)),
+  delete: (subject) => client.subjects.delete(subject),
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [command, ...words] = line.split(" ");
+  say("answer", (await commands[command](...words).catch(failed)) ?? "ok");
+}

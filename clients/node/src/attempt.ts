@@ -1,0 +1,104 @@
+import type {
+  DescMessage,
+  DescMethod,
+  DescMethodStreaming,
+  MessageInitShape,
+  MessageShape,
+} from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { BrokerError } from "./errors.js";
+import type { Node, Nodes } from "./nodes.js";
+
+/** Limits one attempt at one node. A node that hangs must not use up the time of the others. */
+export const ATTEMPT_MILLIS = 3_000;
+
+/** One call or stream at one node. Its time limit, the caller's signal and the closing of the client each abort it. */
+export class Attempt {
+  private readonly controller = new AbortController();
+  readonly signal: AbortSignal = this.controller.signal;
+  private readonly began = performance.now();
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private readonly cancel = () => this.abort(Code.Canceled, "the client is closed");
+
+  constructor(
+    private readonly nodes: Nodes,
+    readonly node: Node,
+    private readonly method: DescMethod,
+    private readonly caller?: AbortSignal,
+  ) {
+    // Not AbortSignal.any, with which a signal that lives long keeps memory for each attempt.
+    caller?.addEventListener("abort", this.cancel);
+    nodes.onClose.add(this.cancel);
+    if (nodes.closed || caller?.aborted) {
+      this.cancel();
+    }
+  }
+
+  /** Replaces the time limit; undefined: none. */
+  limit(millis: number | undefined): void {
+    clearTimeout(this.timer);
+    if (millis !== undefined) {
+      this.timer = setTimeout(
+        () => this.abort(Code.DeadlineExceeded, "no answer in time"),
+        Math.max(0, millis),
+      );
+    }
+  }
+
+  /** Runs a step until the attempt is aborted. The transport itself ignores the signal while it connects. */
+  run<T>(step: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.signal.throwIfAborted();
+      this.signal.onabort = () => reject(this.signal.reason);
+      step().then(resolve, reject);
+    });
+  }
+
+  /** Opens a stream and waits for its headers. Resolves to the function that reads the next frame. */
+  async open<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodStreaming<I, O>,
+    requests: AsyncIterable<MessageInitShape<I>>,
+  ): Promise<() => Promise<MessageShape<O>>> {
+    const response = await this.run(() =>
+      this.node.transport.stream(method, this.signal, undefined, undefined, requests),
+    );
+    const frames = response.message[Symbol.asyncIterator]();
+    return async () => {
+      const frame = await this.run(() => frames.next());
+      if (frame.done) {
+        throw new Error("the node ended the stream");
+      }
+      return frame.value;
+    };
+  }
+
+  /** Reports how many answers or messages have arrived, or a failure. */
+  report(count: number, error?: BrokerError): void {
+    const millis = this.method.methodKind === "unary" ? performance.now() - this.began : 0;
+    const event = { method: this.method.name, node: this.node.address, count, millis };
+    this.nodes.report(this.node, error === undefined ? event : { ...event, error });
+  }
+
+  /** Reports and returns a failure. If the caller has aborted the attempt, throws the caller's reason instead. */
+  failed(cause: unknown): BrokerError {
+    this.caller?.throwIfAborted();
+    const why: unknown = this.signal.reason ?? cause;
+    const failure =
+      why instanceof BrokerError ? why : BrokerError.of(ConnectError.from(why), this.node.address);
+    this.report(0, failure);
+    return failure;
+  }
+
+  end(): void {
+    this.limit(undefined);
+    this.caller?.removeEventListener("abort", this.cancel);
+    this.nodes.onClose.delete(this.cancel);
+    if (this.method.methodKind !== "unary") {
+      this.controller.abort();
+    }
+  }
+
+  private abort(code: Code, text: string): void {
+    this.controller.abort(new BrokerError(this.node.address, new ConnectError(text, code)));
+  }
+}

@@ -1,0 +1,102 @@
+import {
+  create,
+  type DescMessage,
+  type DescMethodUnary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "@bufbuild/protobuf";
+import { Attempt, ATTEMPT_MILLIS } from "./attempt.js";
+import { Broker, type MessageResponse } from "./contract/broker_pb.js";
+import type { BrokerError } from "./errors.js";
+import { type Start, startAfter, subscribeRequest } from "./message.js";
+import type { Nodes } from "./nodes.js";
+import type { CallOptions } from "./options.js";
+import { Retries } from "./retries.js";
+
+/** How long a node may send nothing on a subscription. After all messages were sent, a progress frame comes every 10 s. */
+const SILENCE_MILLIS = 25_000;
+
+/**
+ * Sends a request to one node after another until a node answers or refuses, or the time is over. With `once`, it is not sent
+ * again after a node may have received it.
+ */
+export async function call<I extends DescMessage, O extends DescMessage>(
+  nodes: Nodes,
+  method: DescMethodUnary<I, O>,
+  request: MessageInitShape<I>,
+  { signal, once }: CallOptions & { readonly once?: boolean },
+): Promise<MessageShape<O>> {
+  // In the transport, a request that cannot be encoded would look like an outage.
+  toBinary(method.input, create(method.input, request));
+  const retries = new Retries(nodes);
+  for (;;) {
+    const node = method.name === "Publish" ? nodes.toPublishAt : nodes.current;
+    const attempt = new Attempt(nodes, node, method, signal);
+    let final = false;
+    let failure: BrokerError;
+    try {
+      attempt.limit(Math.min(ATTEMPT_MILLIS, retries.leftMillis));
+      if (once) {
+        await attempt.run(() => node.connect());
+        attempt.limit(retries.leftMillis);
+        final = true;
+      }
+      const { message } = await attempt.run(() =>
+        node.transport.unary(method, attempt.signal, undefined, undefined, request),
+      );
+      attempt.report(1);
+      return message;
+    } catch (cause) {
+      failure = attempt.failed(cause);
+    } finally {
+      attempt.end();
+    }
+    if (final && failure.mayHaveHappened) {
+      throw failure;
+    }
+    await retries.wait(failure, signal);
+  }
+}
+
+/** Yields the frames of a subscription. After a break, it resumes after the last frame yielded. */
+export async function* batches(
+  nodes: Nodes,
+  subject: string,
+  start: Start,
+  signal: AbortSignal,
+): AsyncGenerator<MessageResponse[]> {
+  let retries = new Retries(nodes);
+  for (;;) {
+    const request = subscribeRequest(subject, start);
+    const attempt = new Attempt(nodes, nodes.current, Broker.method.subscribeBatches, signal);
+    let served = false;
+    let failure: BrokerError;
+    try {
+      attempt.limit(Math.min(ATTEMPT_MILLIS, retries.leftMillis));
+      const next = await attempt.open(Broker.method.subscribeBatches, only(request));
+      for (;;) {
+        attempt.limit(SILENCE_MILLIS);
+        const { messages } = await next();
+        // The time that the caller needs does not count as silence of the node.
+        attempt.limit(undefined);
+        attempt.report(messages.filter((frame) => frame.progress === undefined).length);
+        served = true;
+        start = messages.reduce(startAfter, start);
+        yield messages;
+      }
+    } catch (cause) {
+      failure = attempt.failed(cause);
+    } finally {
+      attempt.end();
+    }
+    if (served) {
+      retries = new Retries(nodes);
+    }
+    await retries.wait(failure, signal);
+  }
+}
+
+async function* only<T>(item: T): AsyncGenerator<T> {
+  yield item;
+}

@@ -1,0 +1,39 @@
+import type { Interceptor } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { CommonClient } from "./client.js";
+import type { Node } from "./nodes.js";
+import type { ClientOptions } from "./options.js";
+
+export { Code } from "@connectrpc/connect";
+export { BrokerError } from "./errors.js";
+export type { Message, Reach, Start } from "./message.js";
+export type * from "./options.js";
+export { newKey } from "./requests.js";
+
+/** The client of a RaftBroker cluster in a browser. It uses gRPC-web, so its nodes are the Envoys in front of the cluster. */
+export class Client extends CommonClient {
+  /** @param urls the URL of each Envoy, for example https://broker.example:8443 */
+  constructor(urls: readonly string[], options: ClientOptions = {}) {
+    super(urls, options, envoy);
+  }
+}
+
+function envoy(baseUrl: string, interceptors: Interceptor[]): Node {
+  if (!/^https?:\/\//.test(baseUrl) || !URL.canParse(baseUrl)) {
+    throw new TypeError(`"${baseUrl}" is not the URL of an Envoy; write https://host:port`);
+  }
+  // The browser owns the connections, and does not show their state.
+  return {
+    address: baseUrl,
+    transport: createGrpcWebTransport({ baseUrl, interceptors, fetch: explainedFetch }),
+    isConnected: () => false,
+    connect: async () => {},
+    close: () => {},
+  };
+}
+
+/** Names both possible causes of a failure, because a browser reports them to scripts in the same way. */
+const explainedFetch: typeof fetch = (url, request) =>
+  fetch(url, request).catch((cause: unknown) => {
+    throw new Error("no answer, or this page's origin is not allowed", { cause });
+  });

@@ -1,0 +1,156 @@
+"""Lets the tests use the client, with --blocking the one for threads. Their class ClientDriver defines the commands."""
+
+import asyncio
+import os
+import signal
+import sys
+from collections.abc import Awaitable
+from contextvars import ContextVar
+from pathlib import Path
+from typing import TypeVar
+
+from raftbroker import (
+    BlockingClient,
+    BrokerError,
+    Client,
+    ClientOptions,
+    Start,
+    SubjectDescription,
+    SubjectSettings,
+    Tls,
+)
+
+T = TypeVar("T")
+TRACE: ContextVar[dict[str, str]] = ContextVar("trace")
+
+
+def say(*words: object) -> None:
+    """Prints a line in one piece, because several threads print."""
+    os.write(1, " ".join(str(word).lower() if isinstance(word, bool) else str(word) for word in words).encode() + b"\n")
+
+
+async def result(value: Awaitable[T] | T) -> T:
+    return await value if isinstance(value, Awaitable) else value
+
+
+def described(subject: SubjectDescription) -> str:
+    return f"{subject.last_id} {subject.settings.max_messages}"
+
+
+class Driver:
+    client: Client | BlockingClient
+    subscription: asyncio.Task[None]
+
+    async def run(self, command: str, subject: str, *rest: str) -> object:
+        match command:
+            case "connect":
+                self.connect(subject, int(rest[0]), rest[1])
+            case "close":
+                await result(self.client.close())
+            case "trace":
+                TRACE.set({"traceparent": subject})
+            case "publish":
+                seconds = int(rest[2]) / 1000
+                return await result(self.client.publish(subject, rest[0], key=rest[1], expiration_seconds=seconds))
+            case "cancel":
+                return await self.cancel(subject)
+            case "stream":
+                return ",".join(map(str, await self.stream(subject, range(1, int(rest[0]) + 1))))
+            case "fetch":
+                message = await result(self.client.fetch(subject, int(rest[0])))
+                return f"{message.id} {message.body.decode()} {message.headers.get('traceparent', '')}"
+            case "subscribe":
+                start = Start.id(int(rest[0])) if int(rest[0]) else Start.now()
+                self.subscription = asyncio.create_task(self.receive(subject, start))
+            case "unsubscribe":
+                self.client.close() if isinstance(self.client, BlockingClient) else self.subscription.cancel()
+                await asyncio.wait([self.subscription])
+            case "broadcast":
+                return (await result(self.client.broadcast(subject, rest[0]))).subscriptions
+            case "reserve":
+                return await result(self.client.reserve(subject, int(rest[0])))
+            case _:
+                return await self.administer(command, subject, *map(int, rest))
+        return "ok"
+
+    async def administer(self, command: str, subject: str, number: int = 0) -> object:
+        subjects = self.client.subjects
+        match command:
+            case "create":
+                return described(await result(subjects.create(subject, SubjectSettings(max_messages=number))))
+            case "update":
+                return described(await result(subjects.update(subject, SubjectSettings(max_messages=number))))
+            case "describe":
+                return described(await result(subjects.describe(subject)))
+            case "list":
+                if isinstance(self.client, Client):
+                    return ",".join([found.subject async for found in self.client.subjects.list(subject)])
+                return ",".join(found.subject for found in self.client.subjects.list(subject))
+            case "purge":
+                return await result(subjects.purge(subject, number))
+            case "delete":
+                return await result(subjects.delete(subject))
+        raise LookupError(command)
+
+    def connect(self, addresses: str, millis: int, secrets: str) -> None:
+        TRACE.set({})
+        options = ClientOptions(
+            timeout=millis / 1000,
+            inject=lambda headers: headers.update(TRACE.get()),
+            observe=lambda e: say("event", e.method, e.node, e.count, e.seconds > 0, e.error is None),
+        )
+        if secrets:
+            options["tls"] = Tls(*(Path(secrets, name).read_bytes() for name in ("ca.crt", "tls.crt", "tls.key")))
+            options["token"] = Path(secrets, "token").read_text
+        given = addresses if ";" in addresses else addresses.split(",")
+        self.client = (BlockingClient if "--blocking" in sys.argv else Client)(given, **options)
+
+    async def cancel(self, subject: str) -> bool:
+        try:
+            if isinstance(self.client, Client):
+                await asyncio.wait_for(self.client.publish(subject, b""), 0.1)
+            else:
+                signal.signal(signal.SIGALRM, signal.default_int_handler)
+                signal.setitimer(signal.ITIMER_REAL, 0.1)
+                self.client.publish(subject, b"")
+        except (TimeoutError, KeyboardInterrupt):
+            return True
+        return False
+
+    async def stream(self, subject: str, bodies: range) -> list[int]:
+        if isinstance(self.client, Client):
+            async with self.client.publisher() as publisher:
+                return await asyncio.gather(*[await publisher.publish(subject, str(body)) for body in bodies])
+        with self.client.publisher() as blocking:
+            return [answer.result() for answer in [blocking.publish(subject, str(body)) for body in bodies]]
+
+    async def receive(self, subject: str, start: Start) -> None:
+        def progress(head: int) -> None:
+            say("progress", head)
+
+        def block(client: BlockingClient) -> None:
+            for message in client.subscribe(subject, start, on_progress=progress):
+                say("received", message.id, message.body.decode())
+
+        try:
+            if isinstance(self.client, Client):
+                async for message in self.client.subscribe(subject, start, on_progress=progress):
+                    say("received", message.id, message.body.decode())
+            else:
+                await asyncio.to_thread(block, self.client)
+        except BrokerError as error:
+            say("ended error", error.reason, error)
+
+
+async def main() -> None:
+    driver = Driver()
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        try:
+            say("answer", await driver.run(*line.rstrip("\n").split(" ")))
+        except BrokerError as error:
+            say("answer error", error.reason, error)
+        except (TypeError, ValueError) as error:
+            say("answer error", "", error)
+
+
+asyncio.run(main())

@@ -1,0 +1,138 @@
+"""The client for programs without asyncio. It runs the asyncio client on one background thread."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import threading
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
+from concurrent.futures import Future
+from contextlib import closing
+from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack
+
+from raftbroker.calls import batches
+from raftbroker.client import Client
+from raftbroker.contract.admin_pb2 import SubjectDescription
+from raftbroker.message import Message, Start, messages_of
+from raftbroker.options import ClientOptions, PublishOptions
+from raftbroker.publisher import Publisher
+from raftbroker.subjects import Subjects
+
+_Inner = TypeVar("_Inner")
+_Result = TypeVar("_Result")
+_Arguments = ParamSpec("_Arguments")
+
+_STARTING = threading.Lock()
+
+
+@functools.cache
+def _loop() -> asyncio.AbstractEventLoop:
+    """Returns the loop of all blocking clients. gRPC would wake each of several loops for the events of all."""
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, name="raftbroker", daemon=True).start()
+    return loop
+
+
+def _wait(work: Awaitable[_Result]) -> _Result:
+    async def run() -> _Result:
+        return await work
+
+    with _STARTING:
+        future = asyncio.run_coroutine_threadsafe(run(), _loop())
+    try:
+        return future.result()
+    finally:
+        future.cancel()  # after Ctrl-C, the work must not continue
+
+
+async def _create(constructor: Callable[[], _Result]) -> _Result:
+    return constructor()
+
+
+def _iterate(items: AsyncGenerator[_Result, None]) -> Generator[_Result, None, None]:
+    """Yields the items. If the caller stops early, asyncio closes their generator with its last reference."""
+    while (item := _wait(anext(items, None))) is not None:
+        yield item
+
+
+class _Wrapper(Generic[_Inner]):
+    def __init__(self, inner: _Inner) -> None:
+        self._inner = inner
+
+
+def _blocking(
+    method: Callable[Concatenate[_Inner, _Arguments], Awaitable[_Result]],
+) -> Callable[Concatenate[_Wrapper[_Inner], _Arguments], _Result]:
+    @functools.wraps(method)
+    def wait(self: _Wrapper[_Inner], /, *args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Result:
+        return _wait(method(self._inner, *args, **kwargs))
+
+    return wait
+
+
+class BlockingClient(_Wrapper[Client]):
+    """A `Client` whose methods wait for their results. Any thread may use it. In a program that forks, create the first
+    one after the fork."""
+
+    def __init__(self, addresses: Sequence[str], **options: Unpack[ClientOptions]) -> None:
+        super().__init__(_wait(_create(lambda: Client(addresses, **options))))
+        self.subjects = BlockingSubjects(self._inner.subjects)
+
+    publish = _blocking(Client.publish)
+    fetch = _blocking(Client.fetch)
+    broadcast = _blocking(Client.broadcast)
+    reserve = _blocking(Client.reserve)
+    close = _blocking(Client.close)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def publisher(self) -> BlockingPublisher:
+        """Returns a stream for many publishes, more than some hundred a second. Close it before the client."""
+        return BlockingPublisher(_wait(_create(self._inner.publisher)))
+
+    def subscribe(
+        self, subject: str, start: Start | None = None, *, on_progress: Callable[[int], None] | None = None
+    ) -> Generator[Message, None, None]:
+        """Yields messages like `Client.subscribe`. To end it from another thread, close the client."""
+        with closing(_iterate(batches(self._inner._nodes, subject, start or Start.now()))) as received:
+            for frames in received:
+                yield from messages_of(frames, on_progress)
+
+
+class BlockingPublisher(_Wrapper[Publisher]):
+    """A `Publisher` for threads."""
+
+    close = _blocking(Publisher.close)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> Future[int]:
+        """Publishes like `Publisher.publish`. Callbacks of the future must not call the client."""
+
+        async def send() -> Future[int]:
+            answer = await self._inner.publish(subject, body, **options)
+            return asyncio.run_coroutine_threadsafe(asyncio.wait_for(answer, None), _loop())
+
+        return _wait(send())
+
+
+class BlockingSubjects(_Wrapper[Subjects]):
+    """`Subjects` for threads."""
+
+    create = _blocking(Subjects.create)
+    update = _blocking(Subjects.update)
+    describe = _blocking(Subjects.describe)
+    purge = _blocking(Subjects.purge)
+    delete = _blocking(Subjects.delete)
+
+    def list(self, prefix: str = "") -> Generator[SubjectDescription, None, None]:
+        """Yields the subjects that begin with a prefix, sorted by name."""
+        return _iterate(self._inner.list(prefix))

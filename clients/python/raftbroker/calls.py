@@ -1,0 +1,65 @@
+"""Calls that continue at the next node if theirs fails."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import aclosing
+from typing import TypeVar
+
+from google.protobuf.message import Message
+
+from raftbroker.contract.broker_pb2 import MessageResponse
+from raftbroker.errors import BrokerError
+from raftbroker.message import Start
+from raftbroker.nodes import ATTEMPT_TIMEOUT, Nodes
+from raftbroker.options import Event
+from raftbroker.retries import Retries
+
+_Answer = TypeVar("_Answer", bound=Message)
+
+
+async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *, once: bool = False) -> _Answer:
+    """Sends a request to one node after another until a node answers or refuses, or the time is over. With `once`, it
+    is not sent again after a node may have received it."""
+    method = path.rpartition("/")[2]
+    retries = Retries(nodes)
+    while True:
+        node = nodes.to_publish_at if method == "Publish" else nodes.current
+        began = time.monotonic()
+        seconds = min(ATTEMPT_TIMEOUT, retries.left)
+        final = False
+        try:
+            if once:
+                await node.connect(seconds)
+                final, seconds = True, retries.left
+            answer = kind.FromString(await node.ask(path, request.SerializeToString(), seconds))
+        except BrokerError as failure:
+            nodes.report(node, Event(method, node.address, 0, time.monotonic() - began, failure))
+            if final and failure.may_have_happened:
+                raise
+            await retries.wait(failure)
+        else:
+            nodes.report(node, Event(method, node.address, 1, time.monotonic() - began))
+            return answer
+
+
+async def batches(nodes: Nodes, subject: str, start: Start) -> AsyncGenerator[Sequence[MessageResponse], None]:
+    """Yields the frames of a subscription. After a break, it resumes after the last frame yielded."""
+    retries = Retries(nodes)
+    while True:
+        node = nodes.current
+        served = False
+        try:
+            async with aclosing(node.batches(subject, start, min(ATTEMPT_TIMEOUT, retries.left))) as received:
+                async for frames in received:
+                    served = True
+                    start = start.after(frames)
+                    count = sum(not frame.HasField("progress") for frame in frames)
+                    nodes.report(node, Event("SubscribeBatches", node.address, count))
+                    yield frames
+        except BrokerError as failure:
+            nodes.report(node, Event("SubscribeBatches", node.address, error=failure))
+            if served:
+                retries = Retries(nodes)
+            await retries.wait(failure)

@@ -1,0 +1,65 @@
+"""The keyword arguments of clients and publishes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import TypedDict
+
+from raftbroker.errors import BrokerError
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Tls:
+    """The contents of PEM files."""
+
+    ca: bytes | None = None
+    """The authorities to trust; None: those that gRPC trusts."""
+    certificate: bytes | None = None
+    """The client's certificate with its chain, if it has one."""
+    key: bytes | None = None
+    """The private key of the certificate."""
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """An attempt of a call, a frame received on a stream, or the break of a stream."""
+
+    method: str
+    """The name in the contract, such as Publish."""
+    node: str
+    """The address that was called."""
+    count: int = 0
+    """How many answers or messages arrived."""
+    seconds: float = 0.0
+    """How long the attempt took; 0 for streams."""
+    error: BrokerError | None = None
+
+
+class ClientOptions(TypedDict, total=False):
+    timeout: float
+    """Seconds for a call with all its attempts, and for a subscription's search for a node; default 30."""
+    tls: Tls
+    """Encrypts the connections; default: no TLS."""
+    token: Callable[[], str]
+    """Returns the bearer token for the next call or stream. It must not block."""
+    inject: Callable[[dict[str, str]], None]
+    """Adds headers to each message, in the caller's context. For traces, use opentelemetry.propagate.inject."""
+    observe: Callable[[Event], None]
+    """Receives events for metrics and logs. It must not block."""
+
+
+class PublishOptions(TypedDict, total=False):
+    key: str
+    """All publishes with the same key happen once, even from different processes, so use something that identifies the
+    message in your own data. Without a key, the client generates one, which covers only its own attempts."""
+    headers: Mapping[str, str]
+    """Delivered with the message unchanged."""
+    expiration_seconds: float
+    """When the message becomes unreadable, rounded up to whole seconds; 0: never."""
+
+
+def require_known(given: Mapping[str, object], known: frozenset[str]) -> None:
+    """Refuses a misspelt option, which only a type checker would notice otherwise."""
+    if unknown := given.keys() - known:
+        raise TypeError(f"unknown option {min(unknown)}; the options are {', '.join(sorted(known))}")

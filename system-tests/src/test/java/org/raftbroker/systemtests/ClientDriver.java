@@ -1,0 +1,114 @@
+package org.raftbroker.systemtests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+
+/**
+ * Controls a client through its driver, a small program that is built against the installed
+ * package. A driver reads a command per line, and prints {@code answer RESULT} or {@code answer
+ * error REASON TEXT}. One thread.
+ *
+ * <pre>
+ * connect ADDRESSES TIMEOUT_MS SECRETS  ok; SECRETS has ca.crt, tls.crt, tls.key and token
+ * close -                               ok
+ * trace TRACEPARENT                     ok; sets the caller's trace context
+ * publish SUBJECT BODY KEY EXPIRES_MS   the id
+ * cancel SUBJECT                        whether a publish ended because it was cancelled
+ * stream SUBJECT COUNT                  the ids of the bodies 1 to COUNT
+ * fetch SUBJECT ID                      id, body and traceparent
+ * subscribe SUBJECT FROM_ID             ok; 0 is now. Later: received, progress, ended
+ * unsubscribe -                         ok, when the subscription has ended
+ * broadcast SUBJECT BODY                how many subscriptions got it
+ * reserve SUBJECT COUNT                 the last id
+ * create, update SUBJECT MAX_MESSAGES   the last id and MAX_MESSAGES; so does describe SUBJECT
+ * list PREFIX                           the names
+ * purge SUBJECT ID, delete SUBJECT      the first id, the next id
+ * </pre>
+ *
+ * <p>Its observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
+ */
+final class ClientDriver implements AutoCloseable {
+  static final Duration BOUND = Duration.ofMinutes(1);
+
+  private final String name;
+  private final ClientProgram program;
+  private boolean connected;
+  private int commands;
+
+  private ClientDriver(String name) {
+    this.name = name;
+    this.program = ClientProgram.start(name);
+  }
+
+  /** Builds and starts a driver of {@code clients/run}. */
+  static ClientDriver start(String name) throws InterruptedException {
+    ClientProgram.build(name.replace("-blocking", ""));
+    return new ClientDriver(name);
+  }
+
+  /** Replaces the client with one without TLS. */
+  void connect(String... addresses) {
+    connect(String.join(",", addresses), BOUND.dividedBy(2), "");
+  }
+
+  /** Replaces the client, and forgets what was printed. */
+  void connect(String addresses, Duration timeout, String secrets) {
+    if (connected) {
+      assertThat(ask("close", "-")).isEqualTo("ok");
+    }
+    assertThat(ask("connect", addresses, timeout.toMillis(), secrets)).isEqualTo("ok");
+    connected = true;
+    program.forgetPrinted();
+    commands = 0;
+  }
+
+  /** Subscribes and waits until the subscription is in place. */
+  void subscribe(String subject, long fromId) {
+    assertThat(ask("subscribe", subject, fromId)).isEqualTo("ok");
+    await("progress", 1);
+  }
+
+  String publish(String subject, String body) {
+    return ask("publish", subject, body, "", 0);
+  }
+
+  String ask(Object... words) {
+    send(words);
+    return answer();
+  }
+
+  void send(Object... words) {
+    commands++;
+    program.input(Stream.of(words).map(String::valueOf).collect(Collectors.joining(" ")));
+  }
+
+  /** Waits for the answer to the last command. */
+  String answer() {
+    return await("answer", commands).get(commands - 1).strip();
+  }
+
+  /** Waits for lines that begin with some words, and returns all of them without these words. */
+  List<String> await(String words, int count) {
+    Awaitility.await(name + " prints " + words)
+        .atMost(BOUND)
+        .pollDelay(Duration.ZERO)
+        .pollInterval(Duration.ofMillis(10))
+        .until(() -> printed(words).size() >= count || !program.isRunning());
+    assertThat(program.isRunning()).as("%s runs; it said: %s", name, program.complaints()).isTrue();
+    return printed(words);
+  }
+
+  List<String> printed(String words) {
+    return program.printed(words);
+  }
+
+  @Override
+  public void close() {
+    program.close();
+  }
+}
