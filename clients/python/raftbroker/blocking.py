@@ -13,6 +13,7 @@ from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack
 from raftbroker.calls import batches
 from raftbroker.client import Client
 from raftbroker.contract.admin_pb2 import SubjectDescription
+from raftbroker.contract.broker_pb2 import PublishRequest
 from raftbroker.message import Message, Start, messages_of
 from raftbroker.options import ClientOptions, PublishOptions
 from raftbroker.publisher import Publisher
@@ -22,6 +23,7 @@ _Inner = TypeVar("_Inner")
 _Result = TypeVar("_Result")
 _Arguments = ParamSpec("_Arguments")
 
+_GROUP_BYTES = 64 << 10
 _STARTING = threading.Lock()
 
 
@@ -103,10 +105,15 @@ class BlockingClient(_Wrapper[Client]):
                 yield from messages_of(frames, on_progress)
 
 
-class BlockingPublisher(_Wrapper[Publisher]):
-    """A `Publisher` for threads."""
+class BlockingPublisher:
+    """A `Publisher` for threads. It passes messages to the loop in groups, because each hand-over may take 1 ms."""
 
-    close = _blocking(Publisher.close)
+    def __init__(self, inner: Publisher) -> None:
+        self._inner = inner
+        self._turn = asyncio.Lock()  # keeps the order of the groups
+        self._room = threading.Condition()  # guards the next group
+        self._group: list[tuple[PublishRequest, Future[int]]] = []
+        self._bytes = 0
 
     def __enter__(self) -> Self:
         return self
@@ -116,12 +123,32 @@ class BlockingPublisher(_Wrapper[Publisher]):
 
     def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> Future[int]:
         """Publishes like `Publisher.publish`. Callbacks of the future must not call the client."""
+        request = self._inner._requests.build(subject, body, options)
+        answer: Future[int] = Future()
+        answer.set_running_or_notify_cancel()
+        with self._room:
+            self._room.wait_for(lambda: self._bytes < _GROUP_BYTES)
+            if not self._group:
+                asyncio.run_coroutine_threadsafe(self._hand_over(), _loop())
+            self._group.append((request, answer))
+            self._bytes += request.ByteSize()
+        return answer
 
-        async def send() -> Future[int]:
-            answer = await self._inner.publish(subject, body, **options)
-            return asyncio.run_coroutine_threadsafe(asyncio.wait_for(answer, None), _loop())
+    def close(self) -> None:
+        """Waits until all messages are answered or have failed, then ends the stream."""
+        _wait(self._hand_over())
+        _wait(self._inner.close())
 
-        return _wait(send())
+    async def _hand_over(self) -> None:
+        async with self._turn:
+            with self._room:
+                group, self._group, self._bytes = self._group, [], 0
+                self._room.notify_all()
+            for request, answer in group:
+                try:
+                    await self._inner._send(request, answer)
+                except (RuntimeError, ValueError) as error:
+                    answer.set_exception(error)
 
 
 class BlockingSubjects(_Wrapper[Subjects]):

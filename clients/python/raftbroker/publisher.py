@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Sequence
+from concurrent.futures import Future
 from dataclasses import dataclass
 from itertools import islice
 from typing import Self, Unpack
@@ -78,7 +79,11 @@ class Publisher:
     async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> asyncio.Future[int]:
         """Publishes one message without waiting for the answer. It waits only while 10 MiB or 5,120 messages are
         unanswered. The returned future has the id, or the error, as `Client.publish` would return or raise it."""
-        request = self._requests.build(subject, body, options)
+        answer = asyncio.get_running_loop().create_future()
+        await self._send(self._requests.build(subject, body, options), answer)
+        return answer
+
+    async def _send(self, request: PublishRequest, answer: asyncio.Future[int] | Future[int]) -> None:
         size = request.ByteSize()
         if size > _WINDOW_BYTES:
             raise ValueError(f"the message has {size} bytes, more than any node accepts")
@@ -87,9 +92,7 @@ class Publisher:
         if self._task.done():
             self._free(size)
             raise RuntimeError("the publisher is closed")
-        answer = asyncio.get_running_loop().create_future()
         self._add([_Pending(request, size, time.monotonic() + self._nodes.timeout, answer)])
-        return answer
 
     async def _take(self, size: int) -> None:
         async with self._turn:
@@ -234,7 +237,7 @@ class _Pending:
     request: PublishRequest
     size: int
     give_up_at: float
-    answer: asyncio.Future[int]
+    answer: asyncio.Future[int] | Future[int]
 
     @property
     def is_overdue(self) -> bool:
