@@ -22,6 +22,7 @@ import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.UnmatchedArgumentException;
 
@@ -43,19 +44,21 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "3:no server available, or no answer in time (safe to try again where the command says so)",
       "4:no such message, subject or member",
       "130:interrupted"
-    },
-    subcommands = {
-      PublishCommand.class,
-      SubscribeCommand.class,
-      FetchCommand.class,
-      BroadcastCommand.class,
-      IncIdxCommand.class,
-      SubjectsCommand.class,
-      ClusterCommand.class,
-      VerifyCommand.class,
-      BenchCommand.class
     })
 public final class Brokerctl {
+  private static final List<Class<?>> COMMANDS =
+      List.of(
+          PublishCommand.class,
+          SubscribeCommand.class,
+          FetchCommand.class,
+          BroadcastCommand.class,
+          IncIdxCommand.class,
+          SubjectsCommand.class,
+          ClusterCommand.class,
+          VerifyCommand.class,
+          BenchCommand.class,
+          CompletionCommand.class);
+
   private static final Duration FLUSH_ON_INTERRUPT = Duration.ofMillis(500);
 
   /** Kept in a field: Java's logging drops loggers without references, and their level. */
@@ -115,7 +118,7 @@ public final class Brokerctl {
   /** Runs one command in this process and returns its exit code. */
   static int run(Terminal terminal, String... args) {
     Brokerctl brokerctl = new Brokerctl(terminal);
-    int exitCode = commandLine(brokerctl).execute(withHelpAsOption(args));
+    int exitCode = commandLine(brokerctl, args).execute(withHelpAsOption(args));
     if (brokerctl.servers != null) {
       brokerctl.servers.close();
     }
@@ -130,22 +133,43 @@ public final class Brokerctl {
         : args;
   }
 
-  static CommandLine commandLine(Brokerctl root) {
+  /** Returns the commands that the arguments may need. Reading all of them takes 0.2 s. */
+  private static List<Class<?>> commandsFor(String... args) {
+    int first = 0;
+    while (first < args.length && args[first].matches("--(server|output|timeout|tls-).*")) {
+      first += args[first].contains("=") ? 1 : 2;
+    }
+    for (Class<?> command : COMMANDS) {
+      if (first < args.length && command.getAnnotation(Command.class).name().equals(args[first])) {
+        return List.of(command);
+      }
+    }
+    return COMMANDS;
+  }
+
+  static CommandLine commandLine(Brokerctl root, String... args) {
     CommandLine commandLine = new CommandLine(root);
+    commandsFor(args).forEach(commandLine::addSubcommand);
     commandLine.registerConverter(Duration.class, new DurationConverter());
     commandLine.registerConverter(Output.class, new Output.Names());
     commandLine.registerConverter(PublishMode.class, new BenchCommand.Modes());
     commandLine.setOut(new PrintWriter(root.terminal.out(), true, StandardCharsets.UTF_8));
     commandLine.setErr(new PrintWriter(root.terminal.err(), true, StandardCharsets.UTF_8));
-    commandLine.setParameterExceptionHandler((e, args) -> usage(root.terminal, e));
+    commandLine.setParameterExceptionHandler((e, given) -> usage(root.terminal, e));
     commandLine.setExecutionExceptionHandler((e, line, result) -> failed(root.terminal, e));
     return commandLine;
   }
 
   @Command(
+      name = "completion",
       description = "Prints the completion script for bash and zsh: source <(brokerctl completion)")
-  void completion() {
-    terminal.out().print(AutoComplete.bash("brokerctl", commandLine(this)));
+  static final class CompletionCommand implements Runnable {
+    @ParentCommand Brokerctl parent;
+
+    @Override
+    public void run() {
+      parent.terminal.out().print(AutoComplete.bash("brokerctl", commandLine(parent)));
+    }
   }
 
   /** Returns the servers to use. They are closed after the command. */
