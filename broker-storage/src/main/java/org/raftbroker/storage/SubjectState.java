@@ -127,6 +127,18 @@ public record SubjectState(
         kept);
   }
 
+  /** Returns whether only {@link #withMessage}, once or more, led from a state to this one. */
+  public boolean onlyAppendsTo(SubjectState before) {
+    long added = head.id - before.head.id;
+    return added > 0
+        && stored.messages == before.stored.messages + added
+        && kept.messages == before.kept.messages + added
+        && kept.firstId == before.kept.firstId
+        && kept.removedId == before.kept.removedId
+        && createdAtMillis == before.createdAtMillis
+        && archived.equals(before.archived);
+  }
+
   /** Returns the state after messages left the store permanently. */
   public SubjectState without(long messages, long frameBytes) {
     return with(stored.with(-messages, -frameBytes), archived);

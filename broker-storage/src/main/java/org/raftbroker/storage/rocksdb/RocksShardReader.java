@@ -55,12 +55,7 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public @Nullable SubjectState subject(Subject subject) {
-    SubjectState cached = store.subjects.get(subject);
-    if (cached != null) {
-      return cached;
-    }
-    byte[] value = store.db.get(Rows.subjectKey(subject.name()));
-    return value == null ? null : Rows.subjectState(value);
+    return store.subjectRows.get(subject);
   }
 
   @Override
@@ -79,7 +74,8 @@ class RocksShardReader implements ShardReader {
         limit,
         row -> {
           Subject subject = Subject.accepted(Rows.text(row.key(), 0));
-          return new KnownSubject(subject, Rows.subjectState(row.value()), settings(subject));
+          return new KnownSubject(
+              subject, store.subjectRows.complete(subject, row.value()), settings(subject));
         });
   }
 

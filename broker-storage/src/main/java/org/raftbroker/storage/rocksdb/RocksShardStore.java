@@ -50,6 +50,7 @@ public final class RocksShardStore implements AutoCloseable {
 
   final KeyRows keys;
   final RecentSubjects subjects;
+  final SubjectRows subjectRows;
   final Map<Long, OriginState> origins = new HashMap<>();
 
   // Only of subjects that have any. Filled when the store is opened, then by the apply thread.
@@ -70,6 +71,7 @@ public final class RocksShardStore implements AutoCloseable {
    */
   RocksShardStore(Database db, long subjectBytes) {
     this.subjects = new RecentSubjects(subjectBytes);
+    this.subjectRows = new SubjectRows(db, subjects);
     this.keys = new KeyRows(this, subjectBytes / 16);
     this.db = db;
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
@@ -165,7 +167,10 @@ public final class RocksShardStore implements AutoCloseable {
           batch.delete(Rows.numbers(Rows.NAME, state.number()));
           continue;
         }
-        batch.put(Rows.subjectKey(entry.getKey().name()), Rows.subjectValue(state));
+        // With archived runs, the recent states are no longer those before this entry.
+        if (!changes.archived().isEmpty() || !subjectRows.mayLag(entry.getKey(), state)) {
+          batch.put(Rows.subjectKey(entry.getKey().name()), Rows.subjectValue(state));
+        }
         if (state.number() > position.lastSubjectNumber()) {
           batch.put(Rows.numbers(Rows.NAME, state.number()), entry.getKey().utf8());
         }

@@ -33,7 +33,7 @@ import org.raftbroker.storage.VersionedMap;
  * <pre>
  * P                                    position: format, term, log index, log time, last subject number, archive, subjects
  * C                                    cluster map: version, content
- * S subject                            subject state
+ * S subject                            subject state, perhaps without its last messages: {@link SubjectRows}
  * N number                             subject name
  * G number                             settings of a subject, if it has any
  * V number id                          size mark: bytes of all frames of the subject up to this id
@@ -49,7 +49,10 @@ import org.raftbroker.storage.VersionedMap;
  * </pre>
  */
 final class Rows {
-  static final int FORMAT = 6;
+  static final int FORMAT = 7;
+
+  /** The same, except that the rows of subjects never lag. */
+  private static final int OLDEST_FORMAT = 6;
 
   static final byte[] MESSAGES_FAMILY = "messages".getBytes(StandardCharsets.UTF_8);
 
@@ -115,7 +118,7 @@ final class Rows {
     static Position of(byte[] value) {
       ByteBuffer in = ByteBuffer.wrap(value);
       int format = in.getInt();
-      if (format != FORMAT) {
+      if (format < OLDEST_FORMAT || format > FORMAT) {
         throw new IllegalStateException(
             String.format(
                 "the store has format %s, this version reads format %s; start it with the version"

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -91,6 +92,57 @@ final class RocksShardStoreTest {
     assertThat(store.reader().read(ORDERS, 1, ALL))
         .usingRecursiveFieldByFieldElementComparator()
         .isEqualTo(before);
+  }
+
+  @Test
+  void theDiskAloneGivesTheStateOfASubjectAfterEveryEntry() {
+    SubjectRows disk = new SubjectRows(store.db, new RecentSubjects(0));
+    Random random = new Random(1);
+    int lagging = 0;
+    for (int time = 1; time <= 3000; time++) {
+      EntryWriter entry = entry(store, time);
+      for (int i = random.nextInt(3); i >= 0; i--) {
+        entry.append(ORDERS, new byte[random.nextInt(500)], time < 1000 ? time + 3 : 0);
+      }
+      switch (random.nextInt(20)) {
+        case 0 -> entry.reserve(ORDERS, 1);
+        case 1 -> entry.expire(ALL);
+        case 2 -> {
+          if (time > 2000) {
+            entry.openArchive().markArchived(store.appliedIndex());
+          }
+        }
+        default -> {}
+      }
+      entry.write();
+
+      var state = store.reader().subject(ORDERS);
+      assertThat(disk.get(ORDERS)).isEqualTo(state);
+      assertThat(store.reader().subjects("", "", 1).get(0).state()).isEqualTo(state);
+      byte[] row = Objects.requireNonNull(store.db.get(Rows.subjectKey(ORDERS.name())));
+      lagging += Rows.subjectState(row).equals(state) ? 0 : 1;
+    }
+    assertThat(lagging).isGreaterThan(2000);
+  }
+
+  @Test
+  void aRowThatWasReadBeforeItsLastMessagesExpiredStillGivesTheHead() {
+    for (int id = 1; id <= 20; id++) {
+      entry(store, 1).append(ORDERS, text("a"), 2).write();
+    }
+    byte[] row = Objects.requireNonNull(store.db.get(Rows.subjectKey(ORDERS.name())));
+
+    entry(store, 3).expire(ALL).write();
+
+    assertThat(store.subjectRows.complete(ORDERS, row).lastId()).isEqualTo(20);
+  }
+
+  @Test
+  void thePreviousFormatIsRead() {
+    byte[] position = Rows.Position.START.value();
+    position[3] = 6;
+
+    assertThat(Rows.Position.of(position)).isEqualTo(Rows.Position.START);
   }
 
   @Test

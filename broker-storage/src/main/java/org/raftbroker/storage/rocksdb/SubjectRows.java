@@ -1,0 +1,59 @@
+package org.raftbroker.storage.rocksdb;
+
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * The states of subjects on disk. The row of a busy subject lags a few messages behind, and a read
+ * adds them. Otherwise, a load on many subjects would write two rows for each message. Any thread.
+ */
+record SubjectRows(Database db, RecentSubjects recent) {
+  /** A row lags by fewer messages. With fewer ids than this, it never lags and is read at once. */
+  private static final int LAG_MESSAGES = 16;
+
+  private static final int LAG_BYTES = 32 * 1024;
+
+  /** Returns whether a subject's new state can be read without writing its row. */
+  boolean mayLag(Subject subject, SubjectState changed) {
+    SubjectState before = recent.get(subject);
+    return before != null
+        && before.lastId() >= LAG_MESSAGES
+        && before.lastId() / LAG_MESSAGES == changed.lastId() / LAG_MESSAGES
+        && before.stored().bytes() / LAG_BYTES == changed.stored().bytes() / LAG_BYTES
+        && changed.onlyAppendsTo(before);
+  }
+
+  /** Returns a subject's current state; null if it has none. */
+  @Nullable SubjectState get(Subject subject) {
+    SubjectState known = recent.get(subject);
+    if (known != null) {
+      return known;
+    }
+    byte[] row = db.get(Rows.subjectKey(subject.name()));
+    return row == null ? null : complete(subject, row);
+  }
+
+  /** Returns the current state of a subject whose row was read. */
+  SubjectState complete(Subject subject, byte[] row) {
+    SubjectState state = Rows.subjectState(row);
+    if (state.lastId() < LAG_MESSAGES) {
+      return state;
+    }
+    for (byte[] frame = frameAfter(state); frame != null; frame = frameAfter(state)) {
+      state = state.withMessage(state.lastId() + 1, MessageFrame.checksum(frame), frame.length);
+    }
+    // If some of these messages were removed meanwhile, the row was written, too.
+    return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
+        ? state
+        : Objects.requireNonNull(get(subject), "a subject with ids keeps its row");
+  }
+
+  private byte @Nullable [] frameAfter(SubjectState state) {
+    long id = state.lastId() + 1;
+    return id % LAG_MESSAGES == 0 ? null : db.get(db.messages, Rows.messageKey(state.number(), id));
+  }
+}
