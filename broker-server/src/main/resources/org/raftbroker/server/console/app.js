@@ -142,6 +142,9 @@ window.addEventListener("hashchange", () => {
   main.focus();
   window.scrollTo(0, 0);
 });
+// A browser keeps a page for its Back button, with its streams.
+window.addEventListener("pagehide", () => page.close?.());
+window.addEventListener("pageshow", (event) => event.persisted && route());
 byId("skip").addEventListener("click", (event) => {
   event.preventDefault(); // the link would change the address, which selects the page
   main.focus();

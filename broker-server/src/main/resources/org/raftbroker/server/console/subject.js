@@ -79,7 +79,7 @@ export class Subject {
     this.kind = el("select", {id: "kind", onchange: () => this.changed()},
       el("option", {value: "text"}, "text"), el("option", {value: "json"}, "JSON"), el("option", {value: "base64"}, "base64"));
     this.headers = el("textarea", {id: "headers", rows: "2", spellcheck: "false", placeholder: "content-type: application/json", oninput: () => this.changed()});
-    this.expires = el("input", {id: "expires", size: "12", autocomplete: "off", placeholder: "30s, 5m, 7d", oninput: () => this.changed()});
+    this.expires = el("input", {id: "expires", size: "12", autocomplete: "off", placeholder: "such as 5m", oninput: () => this.changed()});
     this.published = el("p", {class: "result", role: "status"});
     this.publishButton = el("button", {class: "primary"}, "Publish");
     return el("section", {class: "card", "aria-labelledby": "publish-title"},
@@ -92,7 +92,8 @@ export class Subject {
         },
       },
       el("label", {for: "body"}, "Body"), this.body,
-      el("div", {class: "row"}, el("label", {for: "kind"}, "Format"), this.kind, el("label", {for: "expires"}, "Expires after"), this.expires),
+      el("div", {class: "row"}, el("label", {for: "kind"}, "Format"), this.kind),
+      el("div", {class: "row"}, el("label", {for: "expires"}, "Expires after"), this.expires),
       el("label", {for: "headers"}, "Headers, one per line"), this.headers,
       el("div", {class: "row"}, this.publishButton, this.published)));
   }

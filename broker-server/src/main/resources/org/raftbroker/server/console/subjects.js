@@ -29,7 +29,7 @@ export class Subjects {
       {name: "First id", number: true, cell: (row) => (row.messages === "0" ? "–" : count(row.firstId))},
       {name: "Last id", number: true, cell: (row) => count(row.lastId)},
       {name: "Size on nodes", number: true, cell: (row) => bytes(row.storedBytes)},
-      {name: "Archived up to id", number: true, cell: (row) => (row.archivedId === "0" ? "–" : count(row.archivedId))},
+      {name: "Last archived", number: true, cell: (row) => (row.archivedId === "0" ? "–" : count(row.archivedId))},
       {name: "Shard", number: true, cell: (row) => String(row.shard)},
       {name: "Created", cell: (row) => moment(row.createdAtMillis)},
     ], (row) => row.subject, "No subject starts with this. The first publish creates a subject.");
