@@ -40,12 +40,15 @@ export class Client extends CommonClient {
 // Nodes disconnect clients that ping more often than every 10 s.
 const KEEPALIVE = { pingIntervalMs: 20_000, pingTimeoutMs: 5_000 };
 
+// In megabytes. With the default of 10, Node.js refuses calls while a few large messages are being sent.
+const MEMORY = { maxSessionMemory: 4_096 };
+
 function node(address: string, interceptors: Interceptor[], tls: Tls | undefined): Node {
   if (!/^(\[\S+]|[^:\s/,]+):\d{1,5}$/.test(address)) {
     throw new TypeError(`"${address}" is not HOST:PORT; give each address separately`);
   }
   const baseUrl = `${tls === undefined ? "http" : "https"}://${address}`;
-  const session = new Http2SessionManager(baseUrl, KEEPALIVE, tls);
+  const session = new Http2SessionManager(baseUrl, KEEPALIVE, { ...MEMORY, ...tls });
   return {
     address,
     transport: createGrpcTransport({ baseUrl, interceptors, sessionManager: session }),

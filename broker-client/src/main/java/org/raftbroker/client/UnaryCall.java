@@ -62,6 +62,9 @@ record UnaryCall<Q, A>(
   private void failed(BrokerClientException failure) {
     boolean again = failure.isHarmless() || (repeatable == Repeatable.ALWAYS && failure.isOutage());
     if (!again) {
+      if (failure.isOutage()) {
+        nodes.failed(failure.node()); // for the next call
+      }
       answer.completeExceptionally(failure);
       return;
     }
