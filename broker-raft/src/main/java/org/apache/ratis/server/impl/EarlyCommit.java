@@ -14,11 +14,11 @@ public final class EarlyCommit {
 
   /** Commits what the leader has committed of the entries before those of its request. */
   public static void before(AppendEntriesRequestProto request, RaftServer.Division follower) {
-    ServerState state = ((RaftServerImpl) follower).getState();
     TermIndex previous = TermIndex.valueOf(request.getPreviousLog());
     // Two logs that share an entry are equal up to it (Raft, section 5.3).
-    if (request.hasPreviousLog() && state.getLog().contains(previous)) {
+    if (request.hasPreviousLog() && follower.getRaftLog().contains(previous)) {
       long committed = Math.min(request.getLeaderCommit(), previous.getIndex());
+      ServerState state = ((RaftServerImpl) follower).getState();
       state.updateCommitIndex(committed, request.getLeaderTerm(), false);
     }
   }
