@@ -1,9 +1,9 @@
 """Lets the tests use the client, with --blocking the one for threads. Their class ClientDriver defines the commands."""
 
 import asyncio
-import os
 import signal
 import sys
+import threading
 from collections.abc import Awaitable
 from contextvars import ContextVar
 from pathlib import Path
@@ -21,12 +21,14 @@ from raftbroker import (
 )
 
 T = TypeVar("T")
+PRINTING = threading.Lock()
 TRACE: ContextVar[dict[str, str]] = ContextVar("trace")
 
 
 def say(*words: object) -> None:
     """Prints a line in one piece, because several threads print."""
-    os.write(1, " ".join(str(word).lower() if isinstance(word, bool) else str(word) for word in words).encode() + b"\n")
+    with PRINTING:
+        print(*(str(word).lower() if isinstance(word, bool) else word for word in words), flush=True)
 
 
 async def result(value: Awaitable[T] | T) -> T:
