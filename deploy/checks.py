@@ -33,9 +33,6 @@ FOUNDERS = 3
 # A node ends itself this long after shutdown.timeout (docs/operations.md).
 LAST_SECONDS = 10
 
-# The second gossip port is this far above the first (GossipStack).
-FAILURE_PORT_OFFSET = 10
-
 # Calls that a node allows on a connection in addition to the streams (LimitsConfig).
 CALLS_BESIDE_STREAMS = 4000
 
@@ -76,6 +73,9 @@ POD_MONITOR = {
                         "properties": {
                             "port": {"type": "string"},
                             "path": {"type": "string"},
+                            "scheme": {"const": "https"},
+                            "authorization": {"type": "object", "required": ["credentials"]},
+                            "tlsConfig": {"type": "object", "required": ["serverName", "ca"]},
                             "interval": {"type": "string", "pattern": "^[0-9]+(ms|s|m|h)$"},
                         },
                     },
@@ -205,6 +205,8 @@ def of_object(obj):
 
 def schemas(manifests):
     for obj in manifests.objects:
+        if obj["apiVersion"] == "cert-manager.io/v1":
+            continue  # no package has these schemas; references() checks how the objects fit together
         if obj["kind"] == "PodMonitor":
             for error in jsonschema.Draft202012Validator(POD_MONITOR).iter_errors(obj):
                 yield f"{of_object(obj)}: {error.json_path}: {error.message}"
@@ -218,6 +220,12 @@ def schemas(manifests):
                 yield e.message
 
 
+def csi_attributes(manifests, name):
+    """Returns the values of one attribute of the certificates that the pods request."""
+    requests = [volume["csi"]["volumeAttributes"] for volume in manifests.pod["volumes"] if "csi" in volume]
+    return [request[key] for request in requests if (key := f"csi.cert-manager.io/{name}") in request]
+
+
 def references(manifests):
     """Every object that another object refers to exists."""
     here = {(o["kind"], o["metadata"]["name"]) for o in manifests.objects}
@@ -226,7 +234,11 @@ def references(manifests):
     claims = [c["metadata"]["name"] for c in manifests.stateful_set["spec"]["volumeClaimTemplates"]]
     volumes = {v["name"]: v for v in pod["volumes"]}
     wanted = [("ServiceAccount", pod["serviceAccountName"]), ("Service", manifests.stateful_set["spec"]["serviceName"])]
-    secrets = []
+    wanted += [("Issuer", name) for name in csi_attributes(manifests, "issuer-name")]
+    wanted += [("Issuer", c["spec"]["issuerRef"]["name"]) for c in manifests.of("Certificate")]
+    wanted += [("Secret", i["spec"]["ca"]["secretName"]) for i in manifests.of("Issuer") if "ca" in i["spec"]]
+    here |= {("Secret", c["spec"]["secretName"]) for c in manifests.of("Certificate")}
+    secrets = [e["authorization"]["credentials"]["name"] for m in manifests.of("PodMonitor") for e in m["spec"]["podMetricsEndpoints"]]
     for volume in volumes.values():
         for source in [volume, *volume.get("projected", {}).get("sources", [])]:
             if "configMap" in source:
@@ -358,9 +370,12 @@ def settings(manifests, server):
             for host, address in addresses.items():
                 if address != f"{host}:{number}":
                     yield f"the {port} address of {host} is {address}, but it listens at {number}"
-        failure = manifests.ports["gossip"] + FAILURE_PORT_OFFSET
-        if failure != manifests.ports["gossip-failure"]:
-            yield f"the second port of gossip is {failure}, but the container has {manifests.ports['gossip-failure']}"
+        certificates = named("certificates", manifests.broker["volumeMounts"])["mountPath"]
+        if found["security.certificates"] != certificates:
+            yield f"security.certificates is {found['security.certificates']}, but the volume is at {certificates}"
+        for uri in csi_attributes(manifests, "uri-sans"):
+            if not re.fullmatch(rf"raftbroker://{found['cluster.name']}/(nodes|proxies)/\$\{{POD_NAME}}", uri):
+                yield f"a certificate has the URI {uri}, but cluster.name is {found['cluster.name']}"
         if found["membership.kubernetes.enabled"] != "true":
             yield f"membership.kubernetes is not enabled for {name}"
         if found["node.id"] != pod:
@@ -414,7 +429,7 @@ def limits_of_envoy(manifests, found):
 
 
 def twins(manifests):
-    """sidecar.yaml and front.yaml differ only in the addresses and health checks of the nodes."""
+    """sidecar.yaml and front.yaml differ only in the addresses, TLS and health checks of the nodes."""
     sidecar, front = (yaml.safe_load(file) for file in bootstraps(manifests).values())
     for key in ("dynamic_resources", "admin", "overload_manager"):
         if sidecar[key] != front[key]:
@@ -495,6 +510,8 @@ def envoy(manifests, program):
         ("clients.yaml", f"path: {mounts['envoy']}/limits.yaml"),
         ("clients.yaml", f"path: {mounts['envoy']}/global-limits.yaml"),
         ("clients.yaml", f"proto_descriptor: {mounts['contract']}/{CONTRACT.name}"),
+        ("proxy-certificate.yaml", f"filename: {mounts['proxy']}/tls.crt"),
+        ("node-certificates.yaml", f"filename: {mounts['proxy']}/ca.crt"),
         ("certificate.yaml", f"filename: {mounts['tls']}/tls.crt"),
         ("certificate.yaml", f"filename: {mounts['tls']}/tls.key"),
     ):
@@ -503,7 +520,7 @@ def envoy(manifests, program):
     with tempfile.TemporaryDirectory() as directory:
 
         def here(text):
-            text = text.replace(f"{mounts['contract']}/", f"{CONTRACT.parent}/").replace(mounts["tls"], directory)
+            text = text.replace(f"{mounts['contract']}/", f"{CONTRACT.parent}/").replace(mounts["tls"], directory).replace(mounts["proxy"], directory)
             return text.replace(f"{mounts['envoy']}/", f"{directory}/").replace(f"path: {mounts['envoy']}}}", f"path: {directory}}}")
 
         for name, text in files.items():
@@ -577,7 +594,7 @@ def with_global_limits(kubectl):
         overlay = deploy / "overlays" / "mine"
         overlay.mkdir()
         (overlay / "kustomization.yaml").write_text(
-            "resources: [../embedded]\ncomponents: [../../envoy, ../../envoy-global-limits]\n"
+            "resources: [../embedded]\ncomponents: [../../envoy-global-limits]\n"
         )
         return render(kubectl, overlay)
 
@@ -627,6 +644,8 @@ def breakages():
         ("an unknown variable", settings, "DATDIR", lambda m: variables(m).update(BROKER_NODE_DATDIR="/a")),
         ("a port that no container has", settings, "9192", replace(config, "broker.yaml", "0.0.0.0:9191", "0.0.0.0:9192")),
         ("a member by another name", settings, "refused", replace(config, "broker.yaml", "broker-0.broker-peers", "other")),
+        ("certificates of another cluster", settings, "URI", lambda m: variables(m).update(BROKER_CLUSTER_NAME="other")),
+        ("an issuer that does not exist", references, "no Issuer", lambda m: m.objects.remove(m.one("Issuer", "broker-nodes"))),
         ("too little time to stop", settings, "killed", lambda m: m.pod.update(terminationGracePeriodSeconds=30)),
         ("an archive that is switched off", settings, "archive", lambda m: variables(m).update(BROKER_ARCHIVE_ENABLED="false")),
         ("a sidecar for another port", settings, "9191", replace(beside, "sidecar.yaml", "value: 9091", "value: 9191")),

@@ -44,7 +44,7 @@ RUN broker-server --version && brokerctl --version && archive-classes \
 USER 10001:10001
 VOLUME /var/lib/raftbroker
 # gRPC, Raft, HTTP
-EXPOSE 9091 9191 9291 9301 9391
+EXPOSE 9091 9191 9291 9391
 # Checks readiness, not only that the process runs, because others wait for it. Do not restart a node that fails this check: without
 # a majority no node is ready, and a restart does not help. A node with another HTTP port needs another check.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=2m --retries=3 \

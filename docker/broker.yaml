@@ -1,5 +1,5 @@
-# The configuration of all three nodes of docker/compose.yaml. The environment there sets what differs or is secret: node.id,
-# cluster.secret and postgres.password.
+# The configuration of all three nodes of docker/compose.yaml. The environment there sets what differs or is secret: node.id
+# and postgres.password.
 cluster:
   name: compose
   members:
@@ -14,6 +14,9 @@ listen:
   raft: 0.0.0.0:9191
   http: 0.0.0.0:9391
   gossip: 0.0.0.0:9291
+security:
+  # compose.yaml publishes the ports only on 127.0.0.1.
+  insecure: true
 archive:
   enabled: true
 cassandra:

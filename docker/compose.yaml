@@ -17,6 +17,7 @@
 #
 # Prometheus is at 127.0.0.1:9090; Grafana, with the dashboards, at 127.0.0.1:3000 (docs/monitoring.md).
 #
+# The nodes are not secured: every user of this machine may do everything (docs/security.md).
 # Only the containers can reach the databases. Cassandra requires no login.
 #
 # All containers together may use 6.5 GiB of memory. If this machine fails, everything fails: in production, run each node and each
@@ -47,9 +48,8 @@ x-broker: &broker
   security_opt: ["no-new-privileges:true"]
 
 x-broker-environment: &broker-environment
-  # The defaults are safe only if you are the only user of this machine. Otherwise set both variables before the first start, because
+  # The default is safe only if you are the only user of this machine. Otherwise set the variable before the first start, because
   # PostgreSQL reads its password only when it creates its database.
-  BROKER_CLUSTER_SECRET: ${BROKER_CLUSTER_SECRET:-local_only}
   BROKER_POSTGRES_PASSWORD: ${BROKER_POSTGRES_PASSWORD:-local_only}
 
 services:

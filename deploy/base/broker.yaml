@@ -1,6 +1,6 @@
 # The configuration of all nodes. statefulset.yaml sets what differs or is secret, with environment variables.
 cluster:
-  # Name, shards and replicas can never change: choose them before the first start.
+  # Name, shards and replicas can never change: choose them before the first start. The name is in the certificates, too.
   name: raftbroker
   # The first three nodes, which create the cluster together. Later nodes use them as contacts. Do not change this list when the cluster
   # grows. The host names are short names of the headless service, which Kubernetes looks up in the pods' own namespace.
@@ -29,6 +29,17 @@ listen:
   raft: 0.0.0.0:9191
   http: 0.0.0.0:9391
   gossip: 0.0.0.0:9291
+security:
+  # cert-manager's CSI driver gives each pod its own certificate, and renews it (statefulset.yaml).
+  certificates: /etc/raftbroker-tls
+  issuers:
+    # Pods authenticate with the tokens of their service accounts. Many clusters have another issuer (docs/kubernetes.md).
+    - name: kubernetes
+      issuer: https://kubernetes.default.svc.cluster.local
+      audience: raftbroker
+      keys: https://kubernetes.default.svc/openid/v1/jwks
+      caFile: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
+      tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
 membership:
   kubernetes:
     enabled: true

@@ -8,6 +8,7 @@ namespace: raftbroker
 
 resources:
   - statefulset.yaml
+  - authority.yaml
   - services.yaml
   - membership.yaml
   - disruption-budget.yaml

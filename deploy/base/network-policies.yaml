@@ -20,7 +20,6 @@ spec:
         - {port: grpc}
         - {port: raft}
         - {port: gossip}
-        - {port: gossip-failure}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -34,7 +33,7 @@ spec:
       app.kubernetes.io/name: raftbroker
   policyTypes: [Ingress]
   ingress:
-    # Only pods of this namespace, and other namespaces, that have the client label. RaftBroker has no logins yet.
+    # Only pods of this namespace, and other namespaces, that have the client label. They must still authenticate.
     - from:
         - podSelector:
             matchLabels:

@@ -12,8 +12,6 @@ spec:
     - name: grpc
       port: 9091
       targetPort: grpc
-      # Tells proxies to use HTTP/2 without TLS.
-      appProtocol: kubernetes.io/h2c
 ---
 # For the nodes: a stable name for each pod, as in broker-0.broker-peers.
 apiVersion: v1
@@ -32,5 +30,4 @@ spec:
     - {name: grpc, port: 9091, targetPort: grpc}
     - {name: raft, port: 9191, targetPort: raft}
     - {name: gossip, port: 9291, targetPort: gossip}
-    - {name: gossip-failure, port: 9301, targetPort: gossip-failure}
     - {name: http, port: 9391, targetPort: http}

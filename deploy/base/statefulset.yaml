@@ -102,8 +102,6 @@ spec:
             - {name: grpc, containerPort: 9091}
             - {name: raft, containerPort: 9191}
             - {name: gossip, containerPort: 9291}
-            # Always 10 above the gossip port.
-            - {name: gossip-failure, containerPort: 9301}
             - {name: http, containerPort: 9391}
           envFrom:
             - configMapRef:
@@ -120,19 +118,10 @@ spec:
             - {name: BROKER_NODE_RAFT, value: "$(POD_NAME).broker-peers:9191"}
             - {name: BROKER_NODE_HTTP, value: "$(POD_NAME).broker-peers:9391"}
             - {name: BROKER_NODE_GOSSIP, value: "$(POD_NAME).broker-peers:9291"}
-            - name: BROKER_CLUSTER_SECRET
-              valueFrom:
-                secretKeyRef:
-                  # You create this Secret (docs/kubernetes.md). Pods wait until it exists.
-                  name: broker-cluster
-                  key: secret
-            - name: BROKER_HTTP_CONSOLE_TOKEN
-              valueFrom:
-                secretKeyRef:
-                  # Without this key the console is closed, because the HTTP port listens on every address.
-                  name: broker-cluster
-                  key: console-token
-                  optional: true
+            # With kubectl exec, brokerctl uses the node's certificate, which may do everything.
+            - {name: BROKERCTL_TLS_CA, value: /etc/raftbroker-tls/ca.crt}
+            - {name: BROKERCTL_TLS_CERT, value: /etc/raftbroker-tls/tls.crt}
+            - {name: BROKERCTL_TLS_KEY, value: /etc/raftbroker-tls/tls.key}
             # RocksDB unpacks its library here. The data volume may be mounted noexec, so the library could not run there.
             - {name: ROCKSDB_SHAREDLIB_DIR, value: /tmp}
           # /healthz answers once the process has opened its files. A slow disk may take five minutes. Then the liveness probe begins.
@@ -171,9 +160,23 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/raftbroker}
             - {name: config, mountPath: /etc/raftbroker, readOnly: true}
+            - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
             # For the native code of RocksDB and Netty.
             - {name: tmp, mountPath: /tmp}
       volumes:
+        - name: certificates
+          csi:
+            driver: csi.cert-manager.io
+            readOnly: true
+            volumeAttributes:
+              csi.cert-manager.io/issuer-name: broker-nodes
+              csi.cert-manager.io/common-name: ${POD_NAME}
+              csi.cert-manager.io/uri-sans: raftbroker://raftbroker/nodes/${POD_NAME}
+              csi.cert-manager.io/dns-names: ${POD_NAME}.broker-peers,broker,broker.${POD_NAMESPACE},broker.${POD_NAMESPACE}.svc,localhost
+              csi.cert-manager.io/ip-sans: 127.0.0.1
+              csi.cert-manager.io/key-usages: digital signature,server auth,client auth
+              csi.cert-manager.io/key-encoding: PKCS8
+              csi.cert-manager.io/fs-group: "10001"
         - name: config
           configMap:
             name: broker-config

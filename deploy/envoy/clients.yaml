@@ -167,6 +167,11 @@ resources:
                     "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
               route_config:
                 name: clients
+                # Tell the node the client's verified certificate. A client must not be able to set this header itself.
+                request_headers_to_remove: [raftbroker-client-certificate]
+                request_headers_to_add:
+                  - header: {key: raftbroker-client-certificate, value: "%DOWNSTREAM_PEER_CERT%"}
+                    append_action: OVERWRITE_IF_EXISTS_OR_ADD
                 virtual_hosts:
                   - name: clients
                     domains: ["*"]
@@ -180,7 +185,7 @@ resources:
                         allow_headers: content-type,x-grpc-web,x-user-agent,grpc-timeout,authorization
                         expose_headers: grpc-status,grpc-message,grpc-status-details-bin,retry-after
                         max_age: "600"
-                    # Only services for clients. No route leads to administration (broker.admin) or to the calls between nodes.
+                    # Only services for clients. No route leads to the calls between nodes.
                     routes:
                       # A read is safe to repeat, so retry after any failure, at another node if possible.
                       - name: fetch
@@ -227,6 +232,13 @@ resources:
                           timeout: 0s
                           idle_timeout: 60s
                           retry_policy: *if-unsent
+                      # Only if the nodes check permissions (sidecar.yaml).
+                      - name: admin
+                        match:
+                          prefix: /broker.admin.Admin/
+                          headers: *grpc
+                          runtime_fraction: {runtime_key: raftbroker.secured, default_value: {numerator: 0}}
+                        route: {cluster: nodes, timeout: 0s, idle_timeout: 60s, retry_policy: *if-unsent}
                       - name: health
                         match: {prefix: /grpc.health.v1.Health/, headers: *grpc}
                         route: &without-end {cluster: nodes, timeout: 0s, idle_timeout: 0s, retry_policy: *if-unsent}

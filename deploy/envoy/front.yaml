@@ -1,5 +1,6 @@
 # One Envoy in front of all nodes, instead of one beside each node. It accepts clients as defined in clients.yaml, and sends their calls
 # to any healthy node, without TLS. n1, n2 and n3 are the host names in docker/compose.yaml; elsewhere, replace them with yours.
+# For secured nodes, add the two parts of sidecar.yaml that are marked for them.
 node:
   # Envoy requires both to read other files; they have no other use.
   id: front

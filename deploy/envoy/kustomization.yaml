@@ -1,5 +1,5 @@
-# TLS and limits for clients: an Envoy beside each node accepts them at port 8443 (docs/envoy.md). Connections between nodes do not use
-# Envoy. The certificate is in the Secret broker-tls, of type kubernetes.io/tls (docs/kubernetes.md).
+# Limits, JSON and gRPC-web for clients: an Envoy beside each node accepts them at port 8443 (docs/envoy.md). Connections between nodes do not use
+# Envoy.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
@@ -11,6 +11,8 @@ configMapGenerator:
       - clients.yaml
       - certificate.yaml
       - client-certificates.yaml
+      - proxy-certificate.yaml
+      - node-certificates.yaml
   # No hash in the name, so that a change does not restart the pods. Kubernetes updates the files in the pods within a minute or two,
   # and Envoy loads them.
   - name: broker-envoy-limits

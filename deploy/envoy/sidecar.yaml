@@ -9,6 +9,13 @@ dynamic_resources:
     resource_api_version: V3
     path_config_source: {path: /etc/envoy/clients.yaml}
 
+# Begin: for secured nodes. They check permissions, so clients.yaml may pass administration to them.
+layered_runtime:
+  layers:
+    - name: static
+      static_layer: {raftbroker.secured: 100}
+# End
+
 # Only for this machine or pod, because this port can also change Envoy's state. Port 9902 offers only the metrics for Prometheus.
 admin:
   address:
@@ -55,6 +62,25 @@ static_resources:
     - name: nodes
       type: STATIC
       connect_timeout: 1s
+      # Begin: for secured nodes.
+      transport_socket:
+        name: envoy.transport_sockets.tls
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+          common_tls_context:
+            alpn_protocols: [h2]
+            tls_params: {tls_maximum_protocol_version: TLSv1_3}
+            tls_certificate_sds_secret_configs:
+              - name: proxy
+                sds_config:
+                  resource_api_version: V3
+                  path_config_source: {path: /etc/envoy/proxy-certificate.yaml}
+            validation_context_sds_secret_config:
+              name: nodes
+              sds_config:
+                resource_api_version: V3
+                path_config_source: {path: /etc/envoy/node-certificates.yaml}
+      # End
       per_connection_buffer_limit_bytes: 1048576
       circuit_breakers:
         thresholds:

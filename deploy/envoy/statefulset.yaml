@@ -56,6 +56,7 @@ spec:
             - {name: envoy, mountPath: /etc/envoy, readOnly: true}
             - {name: contract, mountPath: /etc/envoy-contract, readOnly: true}
             - {name: tls, mountPath: /etc/envoy-tls, readOnly: true}
+            - {name: proxy, mountPath: /etc/envoy-proxy, readOnly: true}
       volumes:
         # Puts the files of both ConfigMaps into one directory. A change of the first restarts the pods; a change of the limits does not.
         - name: envoy
@@ -68,8 +69,28 @@ spec:
         - name: contract
           emptyDir:
             sizeLimit: 1Mi
+        # For clients. An overlay can replace it with a Secret, for a public name.
         - name: tls
-          secret:
-            secretName: broker-tls
-            # Readable by the owner and fsGroup only.
-            defaultMode: 0440
+          csi:
+            driver: csi.cert-manager.io
+            readOnly: true
+            volumeAttributes:
+              csi.cert-manager.io/issuer-name: broker-nodes
+              csi.cert-manager.io/common-name: ${POD_NAME}
+              csi.cert-manager.io/dns-names: broker,broker.${POD_NAMESPACE},broker.${POD_NAMESPACE}.svc,localhost
+              csi.cert-manager.io/ip-sans: 127.0.0.1
+              csi.cert-manager.io/key-usages: digital signature,server auth
+              csi.cert-manager.io/key-encoding: PKCS8
+              csi.cert-manager.io/fs-group: "10001"
+        # For the connections to the node.
+        - name: proxy
+          csi:
+            driver: csi.cert-manager.io
+            readOnly: true
+            volumeAttributes:
+              csi.cert-manager.io/issuer-name: broker-nodes
+              csi.cert-manager.io/common-name: ${POD_NAME}
+              csi.cert-manager.io/uri-sans: raftbroker://raftbroker/proxies/${POD_NAME}
+              csi.cert-manager.io/key-usages: digital signature,client auth
+              csi.cert-manager.io/key-encoding: PKCS8
+              csi.cert-manager.io/fs-group: "10001"

@@ -16,3 +16,11 @@ spec:
     - port: http
       path: /metrics
       interval: 15s
+      scheme: https
+      # You create this Secret, with a key that may monitor (docs/kubernetes.md).
+      authorization:
+        credentials: {name: broker-metrics, key: token}
+      tlsConfig:
+        serverName: broker
+        ca:
+          secret: {name: broker-metrics, key: ca.crt}

@@ -350,6 +350,20 @@ tests:
               description: "It differs by -1h 0m 0s from most nodes' clocks. Until it is right, the node uses their time."
               runbook: "docs/operations.md#a-clock-is-wrong"
       - {alertname: RaftBrokerClockWrong, eval_time: 20m, exp_alerts: []}
+  - name: "RaftBrokerCertificateExpiring: until it is renewed"
+    interval: 1m
+    input_series:
+      - {series: 'broker_certificate_expiry_timestamp_seconds{job="raftbroker", instance="n1:1"}', values: '500000x10 9000000x10'}
+    alert_rule_test:
+      - alertname: RaftBrokerCertificateExpiring
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
+            exp_annotations:
+              summary: "The certificate of n1:1 expires within a week"
+              description: "Afterwards, neither clients nor other nodes can connect to it."
+              runbook: "docs/operations.md#a-certificate-expires"
+      - {alertname: RaftBrokerCertificateExpiring, eval_time: 15m, exp_alerts: []}
   - name: "RaftBrokerVersionSkew: two versions for hours"
     interval: 1m
     input_series:

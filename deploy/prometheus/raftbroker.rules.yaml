@@ -159,6 +159,15 @@ groups:
           summary: The clock of {{ $labels.instance }} is wrong
           description: It differs by {{ $value | humanizeDuration }} from most nodes' clocks. Until it is right, the node uses their time.
           runbook: docs/operations.md#a-clock-is-wrong
+      - alert: RaftBrokerCertificateExpiring
+        expr: broker_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The certificate of {{ $labels.instance }} expires within a week
+          description: Afterwards, neither clients nor other nodes can connect to it.
+          runbook: docs/operations.md#a-certificate-expires
       - alert: RaftBrokerVersionSkew
         expr: count by (job) (count by (job, version) (broker_build_info)) > 1
         for: 2h

@@ -1,4 +1,4 @@
-# All features: shared storage, TLS for clients, and metrics for a Prometheus operator. Copy this directory and change the copy.
+# All features: shared storage, and metrics for a Prometheus operator. Copy this directory and change the copy.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 
@@ -6,5 +6,4 @@ resources:
   - ../shared
 
 components:
-  - ../../envoy
   - ../../pod-monitor

@@ -7,7 +7,7 @@ kind: Kustomization
 namespace: raftbroker
 
 resources:
-  - ../../base
+  - ../embedded
 
 configMapGenerator:
   - name: broker-settings

@@ -44,6 +44,8 @@
   </if>
 
   <logger name="org.raftbroker" level="${BROKER_LOG_LEVEL:-INFO}"/>
+  <!-- Administrative calls, at every level of the broker's other loggers. -->
+  <logger name="audit" level="INFO"/>
   <!-- Warns about every entry that the old leader still sends while leadership moves, hundreds a second. -->
   <logger name="org.apache.ratis.server.RaftServer$Division" level="ERROR"/>
 

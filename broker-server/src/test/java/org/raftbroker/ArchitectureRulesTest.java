@@ -39,6 +39,7 @@ final class ArchitectureRulesTest {
   static {
     wrong("message", "message", "org.raftbroker.storage.ShardReader reader;");
     wrong("config", "config", "org.slf4j.Logger log;");
+    wrong("tls", "tls", "io.grpc.Status status;");
     wrong("storage", "storage", "org.raftbroker.raft.Shard shard;");
     wrong("rocksdb", "storage.rocksdb", "org.raftbroker.raft.Shard shard;");
     wrong("onlyOnePackageKnowsRocksDb", "raft", "org.rocksdb.RocksDB db;");
@@ -70,6 +71,9 @@ final class ArchitectureRulesTest {
     wrong("deliveryKnowsNoTransport", "server.delivery", "io.grpc.Status status;");
     wrong("transport", "server.transport", "org.raftbroker.raft.Shard shard;");
     wrong("peer", "server.peer", "org.raftbroker.server.grpc.RequestObserver observer;");
+    wrong("policy", "server.policy", "org.slf4j.Logger log;");
+    wrong("access", "server.access", "io.grpc.Status status;");
+    wrong("quota", "server.quota", "io.grpc.Status status;");
     wrong("grpc", "server.grpc", "org.raftbroker.raft.command.Entry entry;");
     wrong("http", "server.http", "io.grpc.Status status;");
     wrong("console", "server.console", "org.raftbroker.raft.Shard shard;");

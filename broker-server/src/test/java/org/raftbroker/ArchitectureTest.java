@@ -31,6 +31,7 @@ final class ArchitectureTest {
   private static final String PUBLIC_CONTRACT = "org.raftbroker.proto";
   private static final String GRPC = "io.grpc..";
   private static final String RICH_ERRORS = "com.google.rpc..";
+  private static final String GUAVA = "com.google.common..";
   private static final String NETTY = "io.netty..";
   private static final String LOGGING = "org.slf4j..";
   private static final String JSON = "tools.jackson..";
@@ -43,6 +44,8 @@ final class ArchitectureTest {
 
   @ArchTest static final ArchRule config = mayKnow("config");
 
+  @ArchTest static final ArchRule tls = mayKnow("tls", "javax.net.ssl..");
+
   @ArchTest static final ArchRule storage = mayKnow("storage");
 
   @ArchTest
@@ -54,7 +57,12 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule cassandra =
-      mayKnow("storage.cassandra", ours("storage"), LOGGING, "com.datastax.oss.driver.api..");
+      mayKnow(
+          "storage.cassandra",
+          ours("storage"),
+          LOGGING,
+          "javax.net.ssl..",
+          "com.datastax.oss.driver.api..");
 
   @ArchTest
   static final ArchRule onlyOnePackageKnowsCassandra =
@@ -85,7 +93,7 @@ final class ArchitectureTest {
   static final ArchRule placement =
       mayKnow("raft.placement", ours("message"), PROTOBUF, "org.raftbroker.proto.cluster");
 
-  @ArchTest static final ArchRule rpc = mayKnow("raft.rpc", LOGGING, "javax.crypto..");
+  @ArchTest static final ArchRule rpc = mayKnow("raft.rpc", LOGGING, "javax.net.ssl..");
 
   @ArchTest
   static final ArchRule apply =
@@ -206,7 +214,14 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule transport =
-      mayKnow("server.transport", GRPC, NETTY, PROTOBUF, LOGGING, "com.sun.management..");
+      mayKnow(
+          "server.transport",
+          GRPC,
+          NETTY,
+          PROTOBUF,
+          LOGGING,
+          "com.sun.management..",
+          "javax.net.ssl..");
 
   @ArchTest
   static final ArchRule peer =
@@ -240,9 +255,41 @@ final class ArchitectureTest {
           LOGGING);
 
   @ArchTest
+  static final ArchRule policy = mayKnow("server.policy", "org.raftbroker.proto.admin", PROTOBUF);
+
+  @ArchTest
+  static final ArchRule access =
+      mayKnow(
+          "server.access",
+          ours("server.policy"),
+          ours("server.cluster"),
+          ours("raft.placement"),
+          "org.raftbroker.proto.admin",
+          PROTOBUF,
+          GUAVA,
+          LOGGING,
+          "com.nimbusds..",
+          "javax.net.ssl..");
+
+  @ArchTest
+  static final ArchRule quota =
+      mayKnow(
+          "server.quota",
+          ours("server.policy"),
+          ours("raft"),
+          ours("storage"),
+          "org.raftbroker.proto.admin",
+          PROTOBUF);
+
+  @ArchTest
   static final ArchRule grpc =
       mayKnow(
           "server.grpc",
+          ours("server.access"),
+          ours("server.policy"),
+          ours("server.quota"),
+          GUAVA,
+          "javax.net.ssl..",
           ours("server.cluster"),
           ours("raft.placement"),
           ours("server.delivery"),
@@ -263,6 +310,8 @@ final class ArchitectureTest {
   static final ArchRule http =
       mayKnow(
           "server.http",
+          ours("server.access"),
+          "org.raftbroker.proto.admin",
           ours("server.metrics"),
           ours("server.membership"),
           ours("server.transport"),
@@ -333,6 +382,7 @@ final class ArchitectureTest {
   static final ArchRule serverConfig =
       mayKnow(
           "server.config",
+          ours("server.access"),
           ours("storage.rocksdb"),
           ours("storage.cassandra"),
           ours("storage.postgres"),
@@ -381,6 +431,7 @@ final class ArchitectureTest {
               Stream.of(
                       "message",
                       "config",
+                      "tls",
                       "storage",
                       "storage.rocksdb",
                       "storage.postgres",
@@ -400,6 +451,9 @@ final class ArchitectureTest {
                       "server.transport",
                       "server.peer",
                       "server.cluster",
+                      "server.policy",
+                      "server.access",
+                      "server.quota",
                       "server.grpc",
                       "server.http",
                       "server.console",
@@ -429,8 +483,8 @@ final class ArchitectureTest {
   }
 
   /**
-   * Every package may know Java, the vocabulary, the configuration reader and the nullness
-   * annotations.
+   * Every package may know Java, the vocabulary, the configuration reader, certificates and the
+   * nullness annotations.
    */
   private static ArchRule mayKnow(String name, String... known) {
     String[] all =
@@ -440,6 +494,7 @@ final class ArchitectureTest {
                     "org.jspecify.annotations",
                     ours("message"),
                     ours("config"),
+                    ours("tls"),
                     ours(name)),
                 Stream.of(known))
             .toArray(String[]::new);

@@ -63,7 +63,7 @@ final class BenchOptions {
   BenchSettings settings(Brokerctl brokerctl) {
     return new BenchSettings(
         brokerctl.addresses,
-        brokerctl.tls.credentials(),
+        brokerctl.credentials.load(),
         clients,
         warmUp == null ? WarmUp.UNTIL_STEADY : WarmUp.of(warmUp),
         duration,

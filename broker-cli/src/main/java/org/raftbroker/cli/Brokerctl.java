@@ -55,6 +55,11 @@ public final class Brokerctl {
           IncIdxCommand.class,
           SubjectsCommand.class,
           ClusterCommand.class,
+          CertsCommand.class,
+          KeysCommand.class,
+          PermissionsCommand.class,
+          CanICommand.class,
+          TenantsCommand.class,
           VerifyCommand.class,
           BenchCommand.class,
           CompletionCommand.class);
@@ -92,7 +97,7 @@ public final class Brokerctl {
       description = "Longest wait for an answer, retries included. Default: 10s.")
   Duration timeout;
 
-  @Mixin TlsOptions tls;
+  @Mixin CredentialOptions credentials;
 
   final Terminal terminal;
 
@@ -136,7 +141,7 @@ public final class Brokerctl {
   /** Returns the commands that the arguments may need. Reading all of them takes 0.2 s. */
   private static List<Class<?>> commandsFor(String... args) {
     int first = 0;
-    while (first < args.length && args[first].matches("--(server|output|timeout|tls-).*")) {
+    while (first < args.length && args[first].matches("--(server|output|timeout|tls-|token-).*")) {
       first += args[first].contains("=") ? 1 : 2;
     }
     for (Class<?> command : COMMANDS) {
@@ -175,7 +180,7 @@ public final class Brokerctl {
   /** Returns the servers to use. They are closed after the command. */
   Servers servers() {
     if (servers == null) {
-      servers = new Servers(addresses, timeout, tls.credentials());
+      servers = new Servers(addresses, timeout, credentials.load());
     }
     return servers;
   }

@@ -21,7 +21,10 @@ final class Failure extends RuntimeException {
       Map.ofEntries(
           Map.entry("CONNECT", "is the node running? see --server"),
           Map.entry("TLS", "see --tls-ca, --tls-cert"),
-          Map.entry("CONNECTION_LOST", "the command may have taken effect"),
+          Map.entry(
+              "CONNECTION_LOST",
+              "the command may have taken effect; a secured node needs --tls-ca"),
+          Map.entry("CREDENTIAL_MISSING", "see --token-file, --tls-cert"),
           Map.entry("TIMEOUT", "the command may have taken effect; see --timeout"),
           Map.entry("NOT_A_BROKER", "is this the gRPC port of a RaftBroker node? see --server"),
           Map.entry("SERVER_TOO_OLD", "its version cannot move replicas; upgrade the nodes"),

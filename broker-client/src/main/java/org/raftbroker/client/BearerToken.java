@@ -12,13 +12,17 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /** Adds the current token to each call of a channel. */
-final class BearerToken extends CallCredentials implements ClientInterceptor {
+public final class BearerToken extends CallCredentials implements ClientInterceptor {
   private static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
   private final Supplier<String> token;
 
-  BearerToken(Supplier<String> token) {
+  /**
+   * Asks {@code token} for each call, on the calling thread: another thread would cost more than
+   * the call.
+   */
+  public BearerToken(Supplier<String> token) {
     this.token = token;
   }
 
@@ -30,15 +34,13 @@ final class BearerToken extends CallCredentials implements ClientInterceptor {
 
   @Override
   public void applyRequestMetadata(RequestInfo request, Executor mayBlock, MetadataApplier call) {
-    mayBlock.execute(
-        () -> {
-          try {
-            Metadata headers = new Metadata();
-            headers.put(AUTHORIZATION, "Bearer " + token.get());
-            call.apply(headers);
-          } catch (RuntimeException e) {
-            call.fail(Status.UNAUTHENTICATED.withDescription("no token: " + e).withCause(e));
-          }
-        });
+
+    try {
+      Metadata headers = new Metadata();
+      headers.put(AUTHORIZATION, "Bearer " + token.get());
+      call.apply(headers);
+    } catch (RuntimeException e) {
+      call.fail(Status.UNAUTHENTICATED.withDescription("no token: " + e).withCause(e));
+    }
   }
 }

@@ -266,7 +266,10 @@ public final class BrokerClient implements AutoCloseable {
       return this;
     }
 
-    /** Sets what returns the bearer token for the next call or stream. Default: no token. */
+    /**
+     * Sets what returns the bearer token for the next call or stream. It must return at once.
+     * Default: no token.
+     */
     public Builder token(Supplier<String> token) {
       this.interceptors = List.of(new BearerToken(token));
       return this;

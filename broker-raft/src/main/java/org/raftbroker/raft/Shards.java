@@ -14,7 +14,7 @@ public final class Shards {
   }
 
   public Shard of(Subject subject) {
-    return shards.get(numberOf(subject, shards.size()));
+    return shards.get(shards.size() == 1 ? 0 : numberOf(subject, shards.size()));
   }
 
   /** Returns a shard by its number, or throws {@link Reason#SHARD_INVALID}. */

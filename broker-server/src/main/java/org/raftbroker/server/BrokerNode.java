@@ -22,7 +22,6 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.ratis.DataDirectory;
 import org.raftbroker.raft.ratis.RatisNode;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.server.cluster.ClusterClock;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.PlacedReplicas;
@@ -31,6 +30,7 @@ import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.console.Console;
 import org.raftbroker.server.console.OwnNode;
 import org.raftbroker.server.delivery.CursorDelivery;
+import org.raftbroker.server.grpc.AccessAdmin;
 import org.raftbroker.server.grpc.AdminService;
 import org.raftbroker.server.grpc.BrokerService;
 import org.raftbroker.server.grpc.ClusterAdmin;
@@ -38,22 +38,26 @@ import org.raftbroker.server.grpc.GrpcServer;
 import org.raftbroker.server.grpc.MessageTracer;
 import org.raftbroker.server.http.HttpFront;
 import org.raftbroker.server.http.HttpLimits;
+import org.raftbroker.server.http.HttpSecurity;
 import org.raftbroker.server.http.Pages;
 import org.raftbroker.server.http.Readiness;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.metrics.BrokerMetrics;
-import org.raftbroker.server.peer.ClusterSecret;
 import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.peer.PeerConfig;
 import org.raftbroker.server.peer.PeerConnections;
+import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerFeeds;
 import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.tracing.Tracing;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.tls.NodeCertificates;
+import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -82,6 +86,7 @@ public final class BrokerNode {
   private final PeerFeeds feeds;
   private final CursorDelivery delivery;
   private final ControlPlane controlPlane;
+  private final Security security;
   private final PeerService peerService;
   private final @Nullable Tracing tracing;
   private final GrpcServer grpc;
@@ -107,21 +112,21 @@ public final class BrokerNode {
     Member self = config.self();
     ClusterConfig cluster = config.cluster();
     boolean archived = config.archive().enabled();
+    NodeCredentials own = config.security().credentials(cluster.name(), self.id());
+    NodeCertificates certificates = own.certificates();
     DataDirectory data =
         DataDirectory.open(
             config.node().dataDir(), cluster.name(), self.id(), cluster.shards(), archived);
     CurrentMap map = new CurrentMap(ControlPlane.firstMap(config));
-    ClusterKey key = new ClusterKey(cluster.name(), cluster.secret().reveal());
-    membership = MembershipProvider.of(config, self.withDisk(data.disk()), key, map);
-    ClusterSecret secret =
-        new ClusterSecret(
-            cluster.secret(),
-            "cluster.shards: %s, archive.enabled: %s".formatted(cluster.shards(), archived));
+    membership = MembershipProvider.of(config, self.withDisk(data.disk()), own, map);
+    PeerCredentials credentials =
+        new PeerCredentials(
+            own, "cluster.shards: %s, archive.enabled: %s".formatted(cluster.shards(), archived));
     loops = new EventLoops(Math.min(256, Runtime.getRuntime().availableProcessors()));
     RocksStores.loadLibrary(config.node().dataDir());
     stores = new RocksStores(config.store(), cluster.shards());
     sharedStorage = archived ? new SharedStorage(config) : null;
-    peers = new PeerConnections(membership, secret, PeerConfig.DEFAULT, loops);
+    peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
         new ClusterClock(
             InstantSource.system(),
@@ -132,7 +137,7 @@ public final class BrokerNode {
     ReplicaDirectory directory = new PlacedReplicas(map);
     ratis =
         new RatisNode(
-            raftSettings(config, self, key),
+            raftSettings(config, self, own),
             data,
             stores,
             directory,
@@ -145,6 +150,7 @@ public final class BrokerNode {
     feeds = new PeerFeeds(directory, peers, loops);
     delivery = new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, metrics);
     controlPlane = new ControlPlane(config, map, ratis, peers, membership, delivery);
+    security = new Security(config.security(), own, controlPlane.editor(), ratis.shards(), clock);
     PeerBroadcast broadcast = new PeerBroadcast(delivery, peers, clock);
     peerService =
         new PeerService(
@@ -166,6 +172,7 @@ public final class BrokerNode {
             delivery,
             broadcast,
             config.limits(),
+            security.quotas,
             loops,
             metrics,
             tracing == null ? MessageTracer.NONE : tracing);
@@ -175,6 +182,8 @@ public final class BrokerNode {
             membership,
             ratis.shards(),
             new ClusterAdmin(map, controlPlane.editor()),
+            new AccessAdmin(security.policy, peers),
+            security.quotas,
             delivery,
             () -> readiness().ready(),
             metrics::activity);
@@ -187,21 +196,26 @@ public final class BrokerNode {
             admin,
             peerService,
             controlPlane.service(),
-            secret,
+            credentials,
+            security.access,
             metrics);
-    console = config.console().enabled() ? console(config) : null;
+    console = config.console().enabled() ? console(config, own) : null;
     http =
         new HttpFront(
             config.listen().http(),
             HttpLimits.DEFAULT,
             metrics,
             this::readiness,
-            console == null ? Pages.NONE : console);
+            console == null ? Pages.NONE : console,
+            certificates == null
+                ? null
+                : new HttpSecurity(PortTls.http(certificates), security.access));
     metrics.watch(ratis.shards());
     metrics.watch(delivery);
     metrics.watch(membership);
     metrics.watch(config.node().dataDir());
     metrics.watchClock(clock::skewMillis);
+    metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
     watch("http", http.connections());
     metrics.watchUnread(broker.unread()::bytes);
@@ -224,23 +238,25 @@ public final class BrokerNode {
     }
   }
 
-  private Console console(NodeConfig config) {
+  private Console console(NodeConfig config, NodeCredentials own) {
     return new Console(
         config.console(),
         config.listen().http(),
+        own.certificates() != null,
         HttpLimits.DEFAULT.responseTimeout(),
-        new OwnNode(config.listen().grpc(), config.limits().maxTransportBytes(), loops),
+        new OwnNode(own, config.listen().grpc(), config.limits().maxTransportBytes(), loops),
         peers::ask);
   }
 
-  private static RatisNode.Settings raftSettings(NodeConfig config, Member self, ClusterKey key) {
+  private static RatisNode.Settings raftSettings(
+      NodeConfig config, Member self, NodeCredentials own) {
     SortedMap<String, String> raftAddressById = new TreeMap<>();
     config.cluster().members().forEach(m -> raftAddressById.put(m.id(), m.raft().toString()));
     raftAddressById.put(self.id(), self.raft().toString());
     Address bind = config.listen().raft();
     return new RatisNode.Settings(
         config.cluster().name(),
-        key,
+        own,
         self.id(),
         raftAddressById,
         bind.host(),
@@ -263,6 +279,7 @@ public final class BrokerNode {
     // Waits some seconds for other nodes if they are starting too. Shards elect leaders meanwhile.
     membership.start();
     controlPlane.start();
+    security.start();
     var unused =
         readinessTimer.scheduleWithFixedDelay(
             this::checkReadiness, 0, READINESS_PERIOD_MILLIS, TimeUnit.MILLISECONDS);
@@ -310,6 +327,9 @@ public final class BrokerNode {
     if (outside != null) {
       reasons.add(outside);
     }
+    if (!security.isReady()) {
+      reasons.add("the node has not learned the permissions yet");
+    }
     String wrongClock = clock.problem();
     if (wrongClock != null) {
       reasons.add(wrongClock);
@@ -356,6 +376,7 @@ public final class BrokerNode {
     stopping = true;
     readinessTimer.shutdownNow();
     grpc.serving(false);
+    security.close();
     controlPlane.close();
     clock.close();
     if (sharedStorage != null) {

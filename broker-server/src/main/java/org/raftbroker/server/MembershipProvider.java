@@ -7,7 +7,6 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import org.raftbroker.config.Address;
 import org.raftbroker.raft.placement.ClusterMember;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
@@ -17,12 +16,14 @@ import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.jgroups.JGroupsSource;
 import org.raftbroker.server.membership.kubernetes.KubernetesSource;
 import org.raftbroker.server.membership.serf.SerfSource;
+import org.raftbroker.tls.NodeCredentials;
 
 /** Creates the membership from the configured sources and the cluster map. */
 final class MembershipProvider {
   private MembershipProvider() {}
 
-  static Membership of(NodeConfig config, Member self, ClusterKey key, CurrentMap map) {
+  static Membership of(
+      NodeConfig config, Member self, NodeCredentials credentials, CurrentMap map) {
     List<MemberSource> sources = new ArrayList<>();
     Supplier<List<Address>> contacts = List::of;
     if (config.kubernetes().enabled()) {
@@ -42,8 +43,7 @@ final class MembershipProvider {
               new JGroupsSource(
                   self,
                   Objects.requireNonNull(config.listen().gossip()),
-                  cluster,
-                  key,
+                  credentials,
                   config.jgroups(),
                   contacts));
       case SERF -> sources.add(new SerfSource(self, cluster, config.serf()));

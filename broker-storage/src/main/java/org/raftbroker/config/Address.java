@@ -1,5 +1,7 @@
 package org.raftbroker.config;
 
+import java.net.URI;
+import java.net.URISyntaxException;
 import java.util.Optional;
 import java.util.Set;
 
@@ -65,6 +67,20 @@ public record Address(String host, int port) {
 
   public static boolean isLoopback(String host) {
     return host.equals("localhost") || host.equals("::1") || host.matches("127(\\.[0-9]{1,3}){3}");
+  }
+
+  /**
+   * Returns whether a text is a URL whose traffic others cannot change: HTTPS, or HTTP on loopback.
+   */
+  public static boolean isProtectedUrl(String text) {
+    try {
+      URI url = new URI(text);
+      return url.getHost() != null
+          && ("https".equals(url.getScheme())
+              || ("http".equals(url.getScheme()) && isLoopback(url.getHost())));
+    } catch (URISyntaxException e) {
+      return false;
+    }
   }
 
   @Override

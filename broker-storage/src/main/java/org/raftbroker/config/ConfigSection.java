@@ -1,7 +1,10 @@
 package org.raftbroker.config;
 
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One section of the configuration, as a config record reads it. If a value cannot be used, every
@@ -22,6 +25,17 @@ public interface ConfigSection {
   List<ConfigSection> sections(String key);
 
   String text(String key, String ifAbsent);
+
+  /** Returns the path of a file or a directory; null if it is absent. */
+  default @Nullable Path path(String key) {
+    String text = text(key, "");
+    try {
+      return text.isEmpty() ? null : Path.of(text);
+    } catch (InvalidPathException e) {
+      problem(key, "must be a path: " + e.getReason());
+      return null;
+    }
+  }
 
   boolean flag(String key, boolean ifAbsent);
 

@@ -12,6 +12,9 @@ import org.jspecify.annotations.Nullable;
 public final class BrokerException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
+  /** Metadata key for the time until a retry, if it does not follow from the reason. */
+  public static final String RETRY_MILLIS = "retryMillis";
+
   private final Reason reason;
   private final transient Map<String, String> metadata;
 

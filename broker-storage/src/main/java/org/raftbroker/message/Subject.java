@@ -154,7 +154,7 @@ public final class Subject implements Comparable<Subject> {
   }
 
   /** Returns the name, shortened and without characters that could garble a terminal or a log. */
-  private static String shown(String name) {
+  public static String shown(String name) {
     StringBuilder shown = new StringBuilder("\"");
     name.codePoints()
         .limit(64)

@@ -155,7 +155,22 @@ final class CassandraFiles {
         "concurrent_writes: 16",
         "concurrent_compactors: 1",
         "auto_snapshot: false",
-        "");
+        tls());
+  }
+
+  private String tls() {
+    Path pem = settings.directory().resolve("tls.pem");
+    return !Files.exists(pem)
+        ? ""
+        : String.join(
+            "\n",
+            "client_encryption_options:",
+            "  enabled: true",
+            "  optional: true",
+            "  ssl_context_factory:",
+            "    class_name: org.apache.cassandra.security.PEMBasedSslContextFactory",
+            "  keystore: " + quotedYaml(pem.toString()),
+            "");
   }
 
   /** Returns a YAML scalar in single quotes, where only the quote itself is special. */

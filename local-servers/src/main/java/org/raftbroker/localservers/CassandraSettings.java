@@ -6,7 +6,8 @@ import java.nio.file.Path;
  * The settings of a {@link LocalCassandra}. All its ports are on 127.0.0.1.
  *
  * @param directory for its configuration, data and log; created if it does not exist. A restarted
- *     server keeps the data in it
+ *     server keeps the data in it. If it has a {@code tls.pem} with a key and its certificate,
+ *     clients may use TLS
  * @param cqlPort port for clients
  * @param storagePort port for other nodes, of which there are none
  * @param jmxPort port for Cassandra's own tools; 0: none

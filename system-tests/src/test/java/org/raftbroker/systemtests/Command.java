@@ -9,7 +9,8 @@ import java.util.List;
 final class Command {
   private Command() {}
 
-  static void run(List<String> command) {
+  /** Returns what the command has printed. */
+  static String run(List<String> command) {
     try {
       Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
       String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -18,6 +19,7 @@ final class Command {
         throw new IllegalStateException(
             String.join(" ", command) + " ended with " + code + ": " + output);
       }
+      return output;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (InterruptedException e) {

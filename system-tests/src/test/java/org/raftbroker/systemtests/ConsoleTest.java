@@ -35,8 +35,8 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /**
- * The console in a real Chromium, with a real cluster. Node 2 requires a token. Screenshots are in
- * {@code target/console}; {@code docs/console.md} shows some of them.
+ * The console in a real Chromium, with a real cluster. Screenshots are in {@code target/console};
+ * {@code docs/console.md} shows some of them.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("system")
@@ -48,7 +48,6 @@ class ConsoleTest {
   /** The promised time until the console shows a killed node. */
   private static final Duration SHOWN_WITHIN = Duration.ofSeconds(5);
 
-  private static final String TOKEN = "0123456789abcdef";
   private static final int SUBJECTS = 250;
   private static final int PAGE = 50;
 
@@ -60,12 +59,7 @@ class ConsoleTest {
   @BeforeAll
   static void start() {
     Browser.requireOrSkip();
-    cluster =
-        LocalCluster.startEach(
-            ClusterSpec.DEFAULT,
-            directory,
-            TestLogs.directory("ConsoleTest"),
-            n -> n == 2 ? "http:\n  console:\n    token: " + TOKEN + "\n" : "");
+    cluster = LocalCluster.start(ClusterSpec.DEFAULT, directory, TestLogs.directory("ConsoleTest"));
     browser = Browser.start(directory, TestLogs.directory("ConsoleTest.chromedriver.log"));
     publishOnManySubjects();
   }
@@ -288,21 +282,6 @@ class ConsoleTest {
     } finally {
       slow.cancel("the test is over", null);
     }
-  }
-
-  @Test
-  void aTokenIsAskedForWhereThereIsOne() {
-    open(2, "/");
-    await(
-        "the token is asked for", () -> browser.text("dialog[open]").contains("asks for a token"));
-    assertThat(nodes()).isEmpty();
-    browser.press("wrong-wrong-wrong" + Browser.ENTER);
-    await("it is asked for again", () -> browser.text("dialog[open]").contains("not the token"));
-    browser.press(TOKEN + Browser.ENTER);
-    awaitAllUp();
-    assertThat(browser.text("#where")).contains("n2");
-    // The browser itself has logged both refusals.
-    assertThat(browser.complaints()).isNotEmpty().allMatch(line -> line.contains("401"));
   }
 
   @ParameterizedTest

@@ -87,17 +87,17 @@ final class Envoy implements AutoCloseable {
     certificates.writeServers(directory.resolve("tls"));
     Map<String, String> replacements = new LinkedHashMap<>(changes);
     Set<String> missing = new HashSet<>(changes.keySet());
-    replacements.put("/etc/envoy-tls", directory.resolve("tls").toString());
-    replacements.put("/etc/envoy-contract", CONTRACT.toRealPath().toString());
-    replacements.put("/etc/envoy", directory.toString());
-    replacements.put("address: 0.0.0.0, port_value: 8443", at(1));
-    replacements.put("address: 127.0.0.1, port_value: 9901", at(2));
-    replacements.put("address: 0.0.0.0, port_value: 9902", at(3));
-    replacements.put("address: 127.0.0.1, port_value: 9091", atNode(cluster, 1));
+    replacements.putIfAbsent("/etc/envoy-tls", directory.resolve("tls").toString());
+    replacements.putIfAbsent("/etc/envoy-contract", CONTRACT.toRealPath().toString());
+    replacements.putIfAbsent("/etc/envoy", directory.toString());
+    replacements.putIfAbsent("address: 0.0.0.0, port_value: 8443", at(1));
+    replacements.putIfAbsent("address: 127.0.0.1, port_value: 9901", at(2));
+    replacements.putIfAbsent("address: 0.0.0.0, port_value: 9902", at(3));
+    replacements.putIfAbsent("address: 127.0.0.1, port_value: 9091", atNode(cluster, 1));
     for (int n = 1; n <= cluster.size(); n++) {
       replacements.putIfAbsent("address: n" + n + ", port_value: 9091", atNode(cluster, n));
     }
-    replacements.put(
+    replacements.putIfAbsent(
         "validation_context: {}",
         "validation_context: {trusted_ca: {filename: " + directory.resolve("tls/ca.crt") + "}}");
     for (String file :
@@ -106,9 +106,14 @@ final class Envoy implements AutoCloseable {
             "limits.yaml",
             "global-limits.yaml",
             "certificate.yaml",
+            "proxy-certificate.yaml",
+            "node-certificates.yaml",
             "client-certificates.yaml",
             place.bootstrap)) {
       String text = Files.readString(SOURCE.resolve(file));
+      if (cluster.node(1).place().certificates().isEmpty()) {
+        text = text.replaceAll("(?s)# Begin: for secured nodes.*?# End", "");
+      }
       missing.removeIf(text::contains);
       for (Map.Entry<String, String> replacement : replacements.entrySet()) {
         text = text.replace(replacement.getKey(), replacement.getValue());

@@ -63,10 +63,9 @@ class StrangerTest {
     random.nextBytes(noise);
     for (int n = 1; n <= cluster.size(); n++) {
       NodePlace place = cluster.node(n).place();
-      for (int port : new int[] {place.raftPort(), place.gossipPort(), place.failurePort()}) {
+      for (int port : new int[] {place.raftPort(), place.gossipPort()}) {
         send(place.host(), port, noise);
         send(place.host(), port, likeAMember());
-        sendBack(place.host(), port);
       }
     }
   }
@@ -102,16 +101,6 @@ class StrangerTest {
       while (in.read() >= 0) {
         // The answer does not matter.
       }
-    } catch (SocketTimeoutException | SocketException e) {
-      // The node waits for more, or has closed the connection. Both are correct.
-    }
-  }
-
-  /** Sends the node's own challenge back to it, as an attacker without the secret might do. */
-  private static void sendBack(String host, int port) throws IOException {
-    try (Socket socket = new Socket(host, port)) {
-      socket.setSoTimeout(LISTENING_MILLIS);
-      socket.getInputStream().transferTo(socket.getOutputStream());
     } catch (SocketTimeoutException | SocketException e) {
       // The node waits for more, or has closed the connection. Both are correct.
     }

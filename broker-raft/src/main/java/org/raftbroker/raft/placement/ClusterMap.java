@@ -1,5 +1,6 @@
 package org.raftbroker.raft.placement;
 
+import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -16,12 +17,15 @@ import org.jspecify.annotations.Nullable;
  * @param members by id
  * @param placements by shard: the members that should have a replica, without repetition; the first
  *     should lead
+ * @param accessPolicy keys, permissions and tenants, which every node needs, too; not interpreted
+ *     here
  */
 public record ClusterMap(
     int replicas,
     boolean paused,
     SortedMap<String, ClusterMember> members,
-    List<List<String>> placements) {
+    List<List<String>> placements,
+    ByteString accessPolicy) {
 
   public ClusterMap {
     members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
@@ -32,7 +36,8 @@ public record ClusterMap(
   public static ClusterMap of(int replicas, int shards, Collection<ClusterMember> firstMembers) {
     SortedMap<String, ClusterMember> members = new TreeMap<>();
     firstMembers.forEach(member -> members.put(member.id(), member));
-    return new ClusterMap(replicas, false, members, Collections.nCopies(shards, List.of()));
+    return new ClusterMap(
+        replicas, false, members, Collections.nCopies(shards, List.of()), ByteString.EMPTY);
   }
 
   /** Returns the members that should have a replica of a shard; the first should lead. */
@@ -64,26 +69,30 @@ public record ClusterMap(
   public ClusterMap withMember(ClusterMember member) {
     SortedMap<String, ClusterMember> changed = new TreeMap<>(members);
     changed.put(member.id(), member);
-    return new ClusterMap(replicas, paused, changed, placements);
+    return new ClusterMap(replicas, paused, changed, placements, accessPolicy);
   }
 
   public ClusterMap withoutMember(String id) {
     SortedMap<String, ClusterMember> changed = new TreeMap<>(members);
     changed.remove(id);
-    return new ClusterMap(replicas, paused, changed, placements);
+    return new ClusterMap(replicas, paused, changed, placements, accessPolicy);
   }
 
   public ClusterMap withPaused(boolean now) {
-    return new ClusterMap(replicas, now, members, placements);
+    return new ClusterMap(replicas, now, members, placements, accessPolicy);
   }
 
   public ClusterMap withPlacement(int shard, List<String> placement) {
     List<List<String>> changed = new ArrayList<>(placements);
     changed.set(shard, placement);
-    return new ClusterMap(replicas, paused, members, changed);
+    return new ClusterMap(replicas, paused, members, changed, accessPolicy);
   }
 
   public ClusterMap withPlacements(List<List<String>> all) {
-    return new ClusterMap(replicas, paused, members, all);
+    return new ClusterMap(replicas, paused, members, all, accessPolicy);
+  }
+
+  public ClusterMap withAccessPolicy(ByteString changed) {
+    return new ClusterMap(replicas, paused, members, placements, changed);
   }
 }

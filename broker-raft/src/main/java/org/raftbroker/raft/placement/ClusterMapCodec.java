@@ -29,7 +29,8 @@ public final class ClusterMapCodec {
     var proto =
         org.raftbroker.proto.cluster.ClusterMap.newBuilder()
             .setReplicas(map.replicas())
-            .setPaused(map.paused());
+            .setPaused(map.paused())
+            .setAccessPolicy(map.accessPolicy());
     for (ClusterMember member : map.members().values()) {
       proto.addMembers(
           org.raftbroker.proto.cluster.ClusterMember.newBuilder()
@@ -64,7 +65,8 @@ public final class ClusterMapCodec {
     for (ShardPlacement shard : proto.getShardsList()) {
       placements.add(List.copyOf(shard.getReplicasList()));
     }
-    return new ClusterMap(proto.getReplicas(), proto.getPaused(), members, placements);
+    return new ClusterMap(
+        proto.getReplicas(), proto.getPaused(), members, placements, proto.getAccessPolicy());
   }
 
   private static ClusterMember.State fromProto(

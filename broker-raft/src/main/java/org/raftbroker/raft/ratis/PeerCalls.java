@@ -5,17 +5,17 @@ import java.io.UncheckedIOException;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.raft.rpc.RpcConnection;
+import org.raftbroker.tls.NodeCredentials;
 
 /** Calls to the Raft ports of other nodes. Any thread; blocks. */
-record PeerCalls(RaftPeers peers, ClusterKey key) {
+record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
   RpcConnection connect(RaftPeerId id) throws IOException {
     RaftPeer peer = peers.get(id);
     if (peer == null) {
       throw new IOException("the address of " + id + " is unknown");
     }
-    return RpcConnection.open(peer.getAddress(), key);
+    return RpcConnection.open(id.toString(), peer.getAddress(), credentials);
   }
 
   /** Calls a node over a new connection, for rare calls; a refusal is an {@link IOException}. */

@@ -17,6 +17,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftGroupIdProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.SetConfigurationRequestProto;
@@ -74,15 +75,12 @@ final class RaftAnswers implements RpcServer.Answers {
   }
 
   @Override
-  public byte[] answer(int method, byte[] request) throws IOException {
+  public byte[] answer(String from, int method, byte[] request) throws IOException {
     return switch (RaftMethod.of(method)) {
-      case APPEND -> append(request).toByteArray();
-      case INSTALL -> install(InstallSnapshotRequestProto.parseFrom(request)).toByteArray();
-      case VOTE -> vote(RequestVoteRequestProto.parseFrom(request)).toByteArray();
-      case STAND ->
-          server
-              .startLeaderElection(StartLeaderElectionRequestProto.parseFrom(request))
-              .toByteArray();
+      case APPEND -> append(from, request).toByteArray();
+      case INSTALL -> install(from, InstallSnapshotRequestProto.parseFrom(request)).toByteArray();
+      case VOTE -> vote(from, RequestVoteRequestProto.parseFrom(request)).toByteArray();
+      case STAND -> stand(from, StartLeaderElectionRequestProto.parseFrom(request)).toByteArray();
       case DESCRIBE -> describe(RaftGroupIdProto.parseFrom(request)).toByteArray();
       case CONFIGURE ->
           done(
@@ -97,11 +95,26 @@ final class RaftAnswers implements RpcServer.Answers {
     };
   }
 
-  private MessageLite append(byte[] bytes) throws IOException {
+  /** Refuses a request in the name of another node. */
+  private static void requireSender(String from, RaftRpcRequestProto header) throws IOException {
+    String claimed = header.getRequestorId().toStringUtf8();
+    if (!claimed.equals(from)) {
+      throw new IOException(from + " sent a request in the name of " + claimed);
+    }
+  }
+
+  private MessageLite stand(String from, StartLeaderElectionRequestProto request)
+      throws IOException {
+    requireSender(from, request.getServerRequest());
+    return server.startLeaderElection(request);
+  }
+
+  private MessageLite append(String from, byte[] bytes) throws IOException {
     // The entries stay in memory as parts of the request, not as copies.
     CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
     in.enableAliasing(true);
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(in);
+    requireSender(from, request.getServerRequest());
     RaftGroupId group = ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId());
     if (!started.test(group)) {
       // Ratis would refuse it as well, but log an error with a stack trace.
@@ -147,7 +160,8 @@ final class RaftAnswers implements RpcServer.Answers {
     }
   }
 
-  private MessageLite install(InstallSnapshotRequestProto request) throws IOException {
+  private MessageLite install(String from, InstallSnapshotRequestProto request) throws IOException {
+    requireSender(from, request.getServerRequest());
     pace.awaitSnapshot(request.getSerializedSize());
     RaftServer.Division division =
         server.getDivision(ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId()));
@@ -160,7 +174,8 @@ final class RaftAnswers implements RpcServer.Answers {
   }
 
   /** Answers a request for a vote. The vote is recorded before the candidate learns of it. */
-  private MessageLite vote(RequestVoteRequestProto request) throws IOException {
+  private MessageLite vote(String from, RequestVoteRequestProto request) throws IOException {
+    requireSender(from, request.getServerRequest());
     RequestVoteReplyProto vote = server.requestVote(request);
     if (vote.getServerReply().getSuccess()) {
       terms

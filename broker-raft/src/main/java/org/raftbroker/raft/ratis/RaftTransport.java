@@ -81,7 +81,7 @@ final class RaftTransport implements RaftServerRpc {
     this.port =
         new RpcServer(
             settings.address,
-            settings.calls.key(),
+            settings.calls.credentials(),
             RaftSettings.MAX_REQUEST_BYTES,
             settings.answers.apply(raft));
   }

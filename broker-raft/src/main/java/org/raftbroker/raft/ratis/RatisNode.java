@@ -38,8 +38,8 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -77,7 +77,7 @@ public final class RatisNode implements AutoCloseable {
    */
   public record Settings(
       String cluster,
-      ClusterKey key,
+      NodeCredentials credentials,
       String selfId,
       SortedMap<String, String> raftAddressById,
       String bindHost,
@@ -106,7 +106,7 @@ public final class RatisNode implements AutoCloseable {
     this.data = data;
     this.bootstrap = data.bootstrap();
     this.peers = new RaftPeers(settings.raftAddressById);
-    PeerCalls calls = new PeerCalls(peers, settings.key);
+    PeerCalls calls = new PeerCalls(peers, settings.credentials);
     RaftProperties properties = RaftSettings.of(settings.raft, settings.shards, data.raft());
     this.server = newServer(settings, calls, properties);
     long electionMillis = settings.raft.electionTimeout().toMillis();

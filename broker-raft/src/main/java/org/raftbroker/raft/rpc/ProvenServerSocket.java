@@ -14,13 +14,13 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Accepts only connections whose other end has proved that it belongs to the cluster. Proofs run in
- * parallel, each within two seconds. With too many unfinished proofs, the oldest connection is
- * closed. Any thread.
+ * parallel. With too many unfinished proofs, the oldest connection is closed. Any thread.
  */
 public final class ProvenServerSocket extends ServerSocket {
   private static final Logger log = LoggerFactory.getLogger(ProvenServerSocket.class);
@@ -28,10 +28,10 @@ public final class ProvenServerSocket extends ServerSocket {
   private static final int MAX_PROOFS_AT_A_TIME = 64;
   private static final long WARN_EVERY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  private final ClusterKey key;
+  private final NodeCredentials credentials;
   private final Executor threads =
       Executors.newCachedThreadPool(task -> RpcServer.daemon(task, "proof"));
-  private final BlockingQueue<Socket> proven = new LinkedBlockingQueue<>();
+  private final BlockingQueue<ProvenSocket> proven = new LinkedBlockingQueue<>();
 
   // Guarded by itself; oldest first.
   private final Deque<Socket> unproven = new ArrayDeque<>();
@@ -39,8 +39,8 @@ public final class ProvenServerSocket extends ServerSocket {
   // Only touched under the lock of "unproven".
   private long nextWarningNanos = System.nanoTime();
 
-  public ProvenServerSocket(ClusterKey key) throws IOException {
-    this.key = key;
+  public ProvenServerSocket(NodeCredentials credentials) throws IOException {
+    this.credentials = credentials;
   }
 
   @Override
@@ -52,7 +52,8 @@ public final class ProvenServerSocket extends ServerSocket {
   private void acceptAll() {
     while (!isClosed()) {
       try {
-        Socket socket = super.accept();
+        ProvenSocket socket = new ProvenSocket(credentials);
+        implAccept(socket);
         synchronized (unproven) {
           unproven.add(socket);
           if (unproven.size() > MAX_PROOFS_AT_A_TIME) {
@@ -68,9 +69,9 @@ public final class ProvenServerSocket extends ServerSocket {
     }
   }
 
-  private void letProve(Socket socket) {
+  private void letProve(ProvenSocket socket) {
     try {
-      key.prove(socket, ClusterKey.End.SERVER);
+      socket.prove(false);
       proven.add(socket);
       if (isClosed()) {
         closeWaiting();
@@ -97,13 +98,13 @@ public final class ProvenServerSocket extends ServerSocket {
         .addKeyValue("port", getLocalPort())
         .addKeyValue("from", from)
         .addKeyValue("why", why.getMessage() == null ? why.toString() : why.getMessage())
-        .log("connection refused: the other end does not know this cluster's secret");
+        .log("connection refused: the other end is not a node of this cluster");
   }
 
   @Override
-  public Socket accept() throws IOException {
+  public ProvenSocket accept() throws IOException {
     try {
-      Socket socket = proven.take();
+      ProvenSocket socket = proven.take();
       if (!isClosed()) {
         return socket;
       }
@@ -127,6 +128,6 @@ public final class ProvenServerSocket extends ServerSocket {
     List<Socket> waiting = new ArrayList<>();
     proven.drainTo(waiting);
     waiting.forEach(RpcConnection::close);
-    proven.add(new Socket()); // wakes a thread that waits for one
+    proven.add(new ProvenSocket(credentials)); // wakes a thread that waits for one
   }
 }

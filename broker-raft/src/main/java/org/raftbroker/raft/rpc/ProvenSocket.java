@@ -1,20 +1,115 @@
 package org.raftbroker.raft.rpc;
 
+import java.io.BufferedInputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.Socket;
 import java.net.SocketAddress;
+import java.security.cert.CertificateException;
+import java.util.Objects;
+import javax.net.ssl.SSLSocket;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.tls.Holder;
+import org.raftbroker.tls.NodeCertificates;
+import org.raftbroker.tls.NodeCredentials;
 
-/** A connection to another node that has proved that it belongs to the cluster. */
+/**
+ * A connection to another node of the cluster. Both ends first send their names. If the cluster has
+ * certificates, the connection uses TLS 1.3, and each name must be that of the certificate.
+ *
+ * <p>Unlike an {@link SSLSocket}, it closes without waiting for a thread that writes.
+ */
 public final class ProvenSocket extends Socket {
-  private final ClusterKey key;
+  /** The longest wait for each step. The first handshake of a starting process is slow. */
+  private static final int PROOF_MILLIS = 2_000;
 
-  public ProvenSocket(ClusterKey key) {
-    this.key = key;
+  /** Without a buffer, TLS needs two system calls for each record. */
+  private static final int BUFFER_BYTES = 32 << 10;
+
+  private final NodeCredentials own;
+
+  // Set by the proof, before other threads use the socket.
+  private @Nullable InputStream in;
+  private @Nullable OutputStream out;
+  private String peerId = "";
+
+  public ProvenSocket(NodeCredentials own) {
+    this.own = own;
+  }
+
+  /** Returns the id of the node at the other end. */
+  String peerId() {
+    return peerId;
   }
 
   @Override
   public void connect(SocketAddress to, int timeoutMillis) throws IOException {
     super.connect(to, timeoutMillis);
-    key.prove(this, ClusterKey.End.CLIENT);
+    prove(true);
+  }
+
+  /** Fails if the other end is not a node of this cluster, or refuses this one. */
+  void prove(boolean isClient) throws IOException {
+    int timeoutBefore = getSoTimeout();
+    setSoTimeout(PROOF_MILLIS);
+    setTcpNoDelay(true);
+    NodeCertificates certificates = own.certificates();
+    Holder holder = certificates == null ? null : encrypt(certificates, isClient);
+    if (isClient) {
+      sendName();
+    }
+    String id = own.idIn(new DataInputStream(getInputStream()).readUTF());
+    if (id == null) {
+      throw new IOException("it is not of the cluster " + own.cluster() + " (cluster.name)");
+    }
+    if (holder != null && !holder.isNode(id)) {
+      throw new IOException(
+          "its certificate is of " + holder + ", not of the node that it claims to be");
+    }
+    if (!isClient) {
+      sendName();
+    }
+    peerId = id;
+    setSoTimeout(timeoutBefore);
+  }
+
+  private void sendName() throws IOException {
+    new DataOutputStream(getOutputStream()).writeUTF(own.name());
+  }
+
+  private Holder encrypt(NodeCertificates certificates, boolean isClient) throws IOException {
+    in = new BufferedInputStream(super.getInputStream(), BUFFER_BYTES);
+    // It keeps the streams that this socket has now.
+    SSLSocket tls =
+        (SSLSocket)
+            certificates
+                .context()
+                .getSocketFactory()
+                .createSocket(this, getInetAddress().getHostAddress(), getPort(), true);
+    tls.setUseClientMode(isClient);
+    tls.setNeedClientAuth(true);
+    tls.setEnabledProtocols(new String[] {"TLSv1.3"});
+    tls.startHandshake();
+    in = tls.getInputStream();
+    out = tls.getOutputStream();
+    try {
+      return Objects.requireNonNull(
+          certificates.holder(tls.getSession()), "the handshake requires a certificate");
+    } catch (CertificateException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  @Override
+  public InputStream getInputStream() throws IOException {
+    return in == null ? super.getInputStream() : in;
+  }
+
+  @Override
+  public OutputStream getOutputStream() throws IOException {
+    return out == null ? super.getOutputStream() : out;
   }
 }

@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,17 +46,21 @@ public final class RpcConnection implements AutoCloseable {
    * Connects to another node.
    *
    * @param address {@code host:port}; a name is resolved again each time
-   * @throws IOException if no node listens there, or its key differs
+   * @throws IOException if the node with this id does not listen there, or refuses this one
    */
-  public static RpcConnection open(String address, ClusterKey key) throws IOException {
+  public static RpcConnection open(String id, String address, NodeCredentials credentials)
+      throws IOException {
     int colon = address.lastIndexOf(':');
-    Socket socket = new ProvenSocket(key);
+    ProvenSocket socket = new ProvenSocket(credentials);
     try {
-      socket.setTcpNoDelay(true);
+
       socket.connect(
           new InetSocketAddress(
               address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))),
           CONNECT_MILLIS);
+      if (!socket.peerId().equals(id)) {
+        throw new IOException(address + " is node " + socket.peerId() + ", not " + id);
+      }
       socket.setSoTimeout(MAX_SILENCE_MILLIS);
       return new RpcConnection(socket);
     } catch (IOException | RuntimeException e) {

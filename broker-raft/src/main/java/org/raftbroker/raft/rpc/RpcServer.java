@@ -8,7 +8,6 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -17,6 +16,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,7 +36,7 @@ public final class RpcServer implements AutoCloseable {
   private static final int PULSE = 2;
 
   private final InetSocketAddress address;
-  private final ClusterKey key;
+  private final NodeCredentials credentials;
   private final Answers answers;
   private final int maxRequestBytes;
   private final ExecutorService threads;
@@ -46,15 +46,21 @@ public final class RpcServer implements AutoCloseable {
 
   /** Computes the answers. Many threads call it at the same time; it may block. */
   public interface Answers {
-    /** Answers a call, or refuses it with an {@link IOException}; the caller receives the text. */
-    byte[] answer(int method, byte[] request) throws IOException;
+    /**
+     * Answers a call of the node {@code from}, or refuses it with an {@link IOException}; the
+     * caller receives the text.
+     */
+    byte[] answer(String from, int method, byte[] request) throws IOException;
   }
 
   /** Starts nothing. */
   public RpcServer(
-      InetSocketAddress address, ClusterKey key, int maxRequestBytes, Answers answers) {
+      InetSocketAddress address,
+      NodeCredentials credentials,
+      int maxRequestBytes,
+      Answers answers) {
     this.address = address;
-    this.key = key;
+    this.credentials = credentials;
     this.answers = answers;
     this.maxRequestBytes = maxRequestBytes;
     this.threads = Executors.newCachedThreadPool(task -> daemon(task, "rpc"));
@@ -69,7 +75,7 @@ public final class RpcServer implements AutoCloseable {
 
   /** Opens the port; fails if it is in use. */
   public void start() throws IOException {
-    ServerSocket opened = new ProvenServerSocket(key);
+    ProvenServerSocket opened = new ProvenServerSocket(credentials);
     socket = opened;
     opened.setReuseAddress(true);
     opened.bind(address, BACKLOG);
@@ -82,7 +88,7 @@ public final class RpcServer implements AutoCloseable {
             TimeUnit.MILLISECONDS);
   }
 
-  private void acceptAll(ServerSocket socket) {
+  private void acceptAll(ProvenServerSocket socket) {
     while (!socket.isClosed()) {
       try {
         Connection connection = new Connection(socket.accept());
@@ -97,7 +103,7 @@ public final class RpcServer implements AutoCloseable {
   }
 
   private final class Connection implements Runnable {
-    private final Socket peer;
+    private final ProvenSocket peer;
     private final DataInputStream in;
 
     // Guarded by itself.
@@ -106,9 +112,9 @@ public final class RpcServer implements AutoCloseable {
     // When the current call arrived; 0 without one.
     private volatile long busySinceNanos;
 
-    Connection(Socket peer) throws IOException {
+    Connection(ProvenSocket peer) throws IOException {
       this.peer = peer;
-      peer.setTcpNoDelay(true);
+
       peer.setKeepAlive(true); // a machine that has vanished does not close its connections
       this.in =
           new DataInputStream(
@@ -145,7 +151,7 @@ public final class RpcServer implements AutoCloseable {
       byte[] answer;
       int kind = ANSWER;
       try {
-        answer = answers.answer(method, request);
+        answer = answers.answer(peer.peerId(), method, request);
       } catch (IOException | RuntimeException e) {
         log.atDebug().setCause(e).addKeyValue("method", method).log("refused call of another node");
         kind = REFUSAL;

@@ -125,6 +125,7 @@ final class ArchivingTest {
             usual.replicationFactor(),
             usual.consistency(),
             usual.credentials(),
+            null,
             Duration.ofSeconds(10)));
   }
 

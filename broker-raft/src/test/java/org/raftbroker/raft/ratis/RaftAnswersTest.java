@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -13,6 +14,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.ProtoUtils;
@@ -63,8 +65,18 @@ final class RaftAnswersTest {
         .hasMessageContaining("closed before the entries were written");
   }
 
+  @Test
+  void aRequestInTheNameOfAnotherNodeIsRefused() {
+    for (RaftMethod method :
+        List.of(RaftMethod.APPEND, RaftMethod.INSTALL, RaftMethod.VOTE, RaftMethod.STAND)) {
+      assertThatThrownBy(() -> answers.answer("n2", method.number, REQUEST))
+          .hasMessage("n2 sent a request in the name of n1");
+    }
+    assertThat(arrived).hasValue(0);
+  }
+
   private byte[] append() throws Exception {
-    return answers.answer(RaftMethod.APPEND.number, REQUEST);
+    return answers.answer("n1", RaftMethod.APPEND.number, REQUEST);
   }
 
   private RaftServer server() {
@@ -109,6 +121,7 @@ final class RaftAnswersTest {
     return AppendEntriesRequestProto.newBuilder()
         .setServerRequest(
             RaftRpcRequestProto.newBuilder()
+                .setRequestorId(RaftPeerId.valueOf("n1").toByteString())
                 .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(group)))
         .build()
         .toByteArray();

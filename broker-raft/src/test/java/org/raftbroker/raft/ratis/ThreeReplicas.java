@@ -37,10 +37,10 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
+import org.raftbroker.tls.NodeCredentials;
 
 /**
  * Replicas on three nodes in one process, and on up to two nodes that join later: real Ratis
@@ -49,7 +49,6 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
  */
 final class ThreeReplicas implements AutoCloseable {
   static final Duration PATIENCE = Duration.ofSeconds(30);
-  static final ClusterKey KEY = new ClusterKey("test", "of-the-test");
   static final List<String> IDS = List.of("n1", "n2", "n3");
   private static final List<String> ALL_IDS = List.of("n1", "n2", "n3", "n4", "n5");
 
@@ -94,7 +93,7 @@ final class ThreeReplicas implements AutoCloseable {
         (id, address) ->
             members.put(
                 id, new ClusterMember(id, "", address, "", "", ClusterMember.State.ACTIVE)));
-    map = new ClusterMap(3, false, members, placements);
+    map = new ClusterMap(3, false, members, placements, ByteString.EMPTY);
     running().forEach(node -> node.ratis.follow(map));
   }
 
@@ -221,7 +220,7 @@ final class ThreeReplicas implements AutoCloseable {
           new RatisNode(
               new RatisNode.Settings(
                   "test",
-                  KEY,
+                  new NodeCredentials("test", id, null),
                   id,
                   firstMembersAnd(id),
                   "127.0.0.1",

@@ -11,9 +11,10 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.tls.NodeCredentials;
 
 class ProvenServerSocketTest {
-  private static final ClusterKey KEY = new ClusterKey("test", "of-the-test");
+  private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
 
   /** An exception on any thread ends the wait. */
   @Test
@@ -30,7 +31,7 @@ class ProvenServerSocketTest {
   }
 
   private static void connectAndClose() throws IOException {
-    try (ServerSocket server = new ProvenServerSocket(KEY)) {
+    try (ServerSocket server = new ProvenServerSocket(N1)) {
       server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
       new Socket(server.getInetAddress(), server.getLocalPort()).close();
     }
@@ -38,8 +39,8 @@ class ProvenServerSocketTest {
 
   @Test
   void aConnectionThatNobodyAcceptedIsClosedWithIt() throws IOException {
-    try (Socket client = new ProvenSocket(KEY)) {
-      try (ServerSocket server = new ProvenServerSocket(KEY)) {
+    try (Socket client = new ProvenSocket(N1)) {
+      try (ServerSocket server = new ProvenServerSocket(N1)) {
         server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         client.connect(server.getLocalSocketAddress());
       }

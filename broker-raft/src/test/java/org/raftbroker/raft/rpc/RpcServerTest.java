@@ -16,9 +16,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.localservers.PortBlock;
+import org.raftbroker.tls.NodeCredentials;
 
 class RpcServerTest {
-  private static final ClusterKey KEY = new ClusterKey("test", "of-the-test");
+  private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
   private static final int MAX_BYTES = 1_000;
   private static final int ECHO = 0;
   private static final int REFUSE = 1;
@@ -31,7 +32,7 @@ class RpcServerTest {
   private final RpcServer server =
       new RpcServer(
           new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
-          KEY,
+          N1,
           MAX_BYTES,
           this::answer);
 
@@ -46,7 +47,7 @@ class RpcServerTest {
     server.close();
   }
 
-  private byte[] answer(int method, byte[] request) throws IOException {
+  private byte[] answer(String from, int method, byte[] request) throws IOException {
     asked.incrementAndGet();
     if (method == REFUSE) {
       throw new IOException("not today");
@@ -63,7 +64,7 @@ class RpcServerTest {
 
   @Test
   void answersOneCallAfterTheOtherAlsoAfterARefusal() throws IOException {
-    try (RpcConnection connection = RpcConnection.open(address, KEY)) {
+    try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
       assertThat(connection.call(ECHO, new byte[] {1, 2}, () -> {})).containsExactly(1, 2);
       assertThatThrownBy(() -> connection.call(REFUSE, new byte[0], () -> {}))
           .isInstanceOf(RpcConnection.RefusedException.class)
@@ -76,7 +77,7 @@ class RpcServerTest {
   void aSlowAnswerIsWaitedForBecauseTheOtherEndGivesSignsOfLife() throws IOException {
     AtomicInteger signs = new AtomicInteger();
 
-    try (RpcConnection connection = RpcConnection.open(address, KEY)) {
+    try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
       byte[] answer =
           connection.call(
               WAIT,
@@ -93,7 +94,7 @@ class RpcServerTest {
 
   @Test
   void whoeverClosesTheConnectionEndsTheCall() throws Exception {
-    RpcConnection connection = RpcConnection.open(address, KEY);
+    RpcConnection connection = RpcConnection.open("n1", address, N1);
     CountDownLatch waits = new CountDownLatch(1);
     CompletableFuture<byte[]> call =
         CompletableFuture.supplyAsync(
@@ -112,11 +113,12 @@ class RpcServerTest {
   }
 
   @Test
-  void anotherSecretIsRefusedAndWhatIsTooLargeEndsTheConnection() throws IOException {
-    ClusterKey guessed = new ClusterKey("test", "guessed");
+  void anotherClusterIsRefusedAndWhatIsTooLargeEndsTheConnection() throws IOException {
+    NodeCredentials foreign = new NodeCredentials("other", "n2", null);
 
-    assertThatThrownBy(() -> RpcConnection.open(address, guessed)).isInstanceOf(IOException.class);
-    try (RpcConnection connection = RpcConnection.open(address, KEY)) {
+    assertThatThrownBy(() -> RpcConnection.open("n1", address, foreign))
+        .isInstanceOf(IOException.class);
+    try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
       assertThatThrownBy(() -> connection.call(ECHO, new byte[MAX_BYTES + 1], () -> {}))
           .isInstanceOf(IOException.class);
     }
@@ -136,7 +138,7 @@ class RpcServerTest {
         silent.add(new Socket(InetAddress.getLoopbackAddress(), port));
       }
 
-      try (RpcConnection connection = RpcConnection.open(address, KEY)) {
+      try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
         assertThat(connection.call(ECHO, new byte[] {1}, () -> {})).containsExactly(1);
       }
     } finally {
@@ -144,5 +146,11 @@ class RpcServerTest {
         socket.close();
       }
     }
+  }
+
+  @Test
+  void anotherNodeAtTheAddressIsRefused() {
+    assertThatThrownBy(() -> RpcConnection.open("n2", address, N1))
+        .hasMessageEndingWith("is node n1, not n2");
   }
 }

@@ -10,16 +10,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
-import org.raftbroker.config.Secret;
 import org.raftbroker.server.membership.Member;
 
 /**
  * The settings that must be the same on all nodes of a cluster. YAML section {@code cluster}.
  *
  * @param name 1 to 64 of a-z, 0-9 and -
- * @param secret proves to other nodes that a call comes from the cluster; 1 to 256 visible ASCII
- *     characters without spaces, because a header carries it. Required if the node listens beyond
- *     the loopback interface; otherwise the default is the cluster's name
  * @param shards the number of Raft groups over which subjects are distributed by hash; 1 to 64,
  *     default 1. Fixed when the cluster is created
  * @param replicas how many members have a replica of each shard; 1 to 7, default 3. With fewer
@@ -27,11 +23,9 @@ import org.raftbroker.server.membership.Member;
  * @param members the first members, and the contacts of later ones; at least one, with ids of 1 to
  *     64 of A-Z, a-z, 0-9 and -, and no address twice
  */
-public record ClusterConfig(
-    String name, Secret secret, int shards, int replicas, List<Member> members) {
+public record ClusterConfig(String name, int shards, int replicas, List<Member> members) {
   private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,64}");
   private static final Pattern MEMBER_ID = Pattern.compile("[A-Za-z0-9-]{1,64}");
-  private static final Pattern HEADER_SAFE = Pattern.compile("[!-~]{1,256}");
 
   public ClusterConfig {
     members = List.copyOf(members);
@@ -42,21 +36,8 @@ public record ClusterConfig(
     if (!NAME.matcher(name).matches()) {
       yaml.problem("name", missingOr(name, "must be 1 to 64 of a-z, 0-9 and -"));
     }
-    String secret = yaml.text("secret", name);
-    // Any key may be empty in a file, but an empty secret would admit every caller.
-    if (!secret.equals(name) && !HEADER_SAFE.matcher(secret).matches()) {
-      yaml.problem("secret", "must be 1 to 256 visible ASCII characters without spaces");
-    }
     return new ClusterConfig(
-        name,
-        new Secret(secret),
-        yaml.count("shards", 1, 1, 64),
-        yaml.count("replicas", 3, 1, 7),
-        members(yaml));
-  }
-
-  boolean hasOwnSecret() {
-    return !secret.reveal().equals(name);
+        name, yaml.count("shards", 1, 1, 64), yaml.count("replicas", 3, 1, 7), members(yaml));
   }
 
   static boolean isMemberId(String text) {

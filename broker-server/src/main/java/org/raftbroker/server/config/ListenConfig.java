@@ -1,8 +1,10 @@
 package org.raftbroker.server.config;
 
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
@@ -22,6 +24,13 @@ public record ListenConfig(Address grpc, Address raft, Address http, @Nullable A
         address(yaml, "raft", keyByAddress).orElse(self.raft()),
         address(yaml, "http", keyByAddress).orElse(self.http()),
         address(yaml, "gossip", keyByAddress).orElse(self.gossip()));
+  }
+
+  /** Returns all addresses, except those that are reported as missing. */
+  List<Address> all() {
+    return Stream.of(grpc, raft, http, gossip)
+        .filter(address -> address != null && !address.equals(Addresses.NONE))
+        .toList();
   }
 
   private static Optional<Address> address(

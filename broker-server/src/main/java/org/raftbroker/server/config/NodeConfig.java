@@ -1,15 +1,16 @@
 package org.raftbroker.server.config;
 
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.archive.ArchiveConfig;
 import org.raftbroker.raft.ratis.RaftConfig;
+import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.cluster.PlacementConfig;
 import org.raftbroker.server.console.ConsoleConfig;
 import org.raftbroker.server.delivery.DeliveryConfig;
@@ -29,6 +30,7 @@ public record NodeConfig(
     ClusterConfig cluster,
     NodeIdentity node,
     ListenConfig listen,
+    SecurityConfig security,
     MembershipConfig membership,
     JGroupsConfig jgroups,
     SerfConfig serf,
@@ -72,9 +74,7 @@ public record NodeConfig(
     checkIdentity(yaml.section("node"), node, cluster);
     Optional<Member> self = find(node, cluster);
     ListenConfig listen = ListenConfig.read(yaml.section("listen"), self.orElse(NOBODY));
-    if (self.isPresent()) {
-      checkSecret(yaml.section("cluster"), cluster, listen);
-    }
+    SecurityConfig security = SecurityConfig.read(yaml.section("security"), listen.all());
     ConfigSection membership = yaml.section("membership");
     boolean hasGossip = self.map(Member::gossip).isPresent();
     MembershipConfig provider = MembershipConfig.read(membership, hasGossip);
@@ -83,6 +83,7 @@ public record NodeConfig(
             cluster,
             node,
             listen,
+            security,
             provider,
             JGroupsConfig.read(membership.section("jgroups"), cluster.gossipAddresses()),
             SerfConfig.read(membership.section("serf")),
@@ -107,22 +108,6 @@ public record NodeConfig(
     checkHeap(yaml.section("store"), "writeBufferBytes", config.store.writeBufferBytes());
     checkHeap(yaml.section("delivery"), "tailBytes", config.delivery.tailBytes());
     return config;
-  }
-
-  /**
-   * Requires a secret if other machines can reach the node: any caller that knows the secret counts
-   * as a node of the cluster.
-   */
-  private static void checkSecret(ConfigSection yaml, ClusterConfig cluster, ListenConfig listen) {
-    boolean isReachable =
-        Stream.of(listen.grpc(), listen.raft(), listen.gossip())
-            .anyMatch(address -> address != null && !address.isLoopback());
-    if (isReachable && !cluster.hasOwnSecret()) {
-      yaml.problem(
-          "secret",
-          "missing, and this node listens beyond the loopback interface; make one with"
-              + " \"openssl rand -hex 32\" and give it to every node");
-    }
   }
 
   /**
@@ -175,13 +160,18 @@ public record NodeConfig(
 
   /** Returns warnings for the log about settings that are valid but probably not intended. */
   public List<String> warnings() {
+    List<String> warnings = new ArrayList<>();
     int copies = Math.min(cluster.replicas(), cluster.members().size());
-    return copies % 2 != 0
-        ? List.of()
-        : List.of(
-            String.format(
-                "each shard has %s replicas (cluster.replicas, or all of cluster.members), which"
-                    + " tolerate no more failures than %s; add or remove one",
-                copies, copies - 1));
+    if (copies % 2 == 0) {
+      warnings.add(
+          String.format(
+              "each shard has %s replicas (cluster.replicas, or all of cluster.members), which tolerate no more failures than %s; add or remove one",
+              copies, copies - 1));
+    }
+    if (security.insecure()) {
+      warnings.add(
+          "security.insecure is set: everyone who reaches a port can read, change and delete everything");
+    }
+    return warnings;
   }
 }

@@ -2,9 +2,12 @@ package org.raftbroker.server.console;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -12,7 +15,10 @@ import java.util.concurrent.CompletableFuture;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.CheckAccessRequest;
+import org.raftbroker.proto.admin.CheckAccessResponse;
 import org.raftbroker.proto.admin.DescribeClusterRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
@@ -39,6 +45,7 @@ record Api(OwnNode node, OtherNodes others) {
     try {
       return switch (name) {
         case "overview" -> overview();
+        case "may" -> may(request);
         case "subscriptions" -> subscriptions(request);
         case "subjects" -> subjects(request);
         case "subject" -> subject(request);
@@ -95,10 +102,12 @@ record Api(OwnNode node, OtherNodes others) {
   private <Q, A extends Message> String askAll(
       NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownAnswer) {
     Map<String, CompletableFuture<A>> answers = new TreeMap<>();
+    CallOptions options =
+        CallOptions.DEFAULT.withCallCredentials(node.person()).withDeadlineAfter(OTHERS_PATIENCE);
     answers.put(own.getNodeId(), CompletableFuture.completedFuture(ownAnswer));
     for (Member member : own.getMembersList()) {
       if (member.getState() == Member.State.UP && !answers.containsKey(member.getId())) {
-        answers.put(member.getId(), others.ask(member.getId(), method, question, OTHERS_PATIENCE));
+        answers.put(member.getId(), others.ask(member.getId(), method, question, options));
       }
     }
     StringJoiner json = new StringJoiner(",", "{", "}");
@@ -108,6 +117,23 @@ record Api(OwnNode node, OtherNodes others) {
           json.add(Json.write(id) + ":" + value);
         });
     return json.toString();
+  }
+
+  /** Returns who the person is, and which actions are allowed on some subjects. */
+  private String may(Exchange request) {
+    Map<String, Object> answer = new TreeMap<>();
+    for (Action action : List.of(Action.MONITOR, Action.PUBLISH, Action.SUBSCRIBE, Action.FETCH)) {
+      CheckAccessResponse checked =
+          node.admin()
+              .checkAccess(
+                  CheckAccessRequest.newBuilder()
+                      .setAction(action)
+                      .setSubjects(request.parameter("subjects"))
+                      .build());
+      answer.put(action.name().toLowerCase(Locale.ROOT), checked.getAllowed());
+      answer.put("principal", checked.getPrincipals(0));
+    }
+    return Json.write(answer);
   }
 
   private String subjects(Exchange request) throws Refusal {

@@ -33,14 +33,16 @@ public final class Console implements Pages, AutoCloseable {
   /** Far more than a person types. Larger messages need a client. */
   private static final int MAX_REQUEST_BYTES = 1024 * 1024;
 
-  /** Allows only this node's own files: no inline scripts, no other hosts, no frames. */
+  /** Allows only this node's own files and the login: no inline scripts, no frames. */
   private static final String POLICY =
-      "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self';"
+      "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'%s;"
           + " base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
   private final Guard guard;
   private final OwnNode node;
-  private final Api api;
+  private final OtherNodes others;
+  private final ConsoleConfig.Oidc oidc;
+  private final String policy;
   private final Duration watchLifetime;
   private final ThreadPoolExecutor threads;
   private final ThreadPoolExecutor watchers;
@@ -49,22 +51,22 @@ public final class Console implements Pages, AutoCloseable {
   public Console(
       ConsoleConfig config,
       Address listen,
+      boolean isSecured,
       Duration responseTimeout,
       OwnNode node,
       OtherNodes others) {
-    this.guard = new Guard(listen, config.token());
+    this.guard = new Guard(listen, isSecured);
     this.node = node;
-    this.api = new Api(node, others);
+    this.others = others;
+    this.oidc = config.oidc();
+    this.policy = POLICY.formatted((" " + oidc.tokenUrl()).stripTrailing());
     this.watchLifetime = responseTimeout.multipliedBy(4).dividedBy(5);
     this.threads = HttpFront.pool("console", config.threads(), new LinkedBlockingQueue<>(WAITING));
     this.watchers = HttpFront.pool("console-watch", config.watchers(), new SynchronousQueue<>());
   }
 
-  private boolean has(String path) {
-    return path.startsWith(PAGE)
-        || isApi(path)
-        || path.equals("/console")
-        || (path.equals("/") && guard.isOpen());
+  private static boolean has(String path) {
+    return path.startsWith(PAGE) || isApi(path) || path.equals("/console") || path.equals("/");
   }
 
   private static boolean isApi(String path) {
@@ -120,11 +122,12 @@ public final class Console implements Pages, AutoCloseable {
     String path = exchange.path();
     String method = exchange.method();
     if (!isApi(path)) {
-      guard.checkOpen();
+
       sendPage(exchange, path);
       return;
     }
     guard.check(method, exchange.requestHeaders());
+    Api api = new Api(node.as(exchange), others);
     String name = path.substring(API.length());
     if (method.equals("POST")) {
       sendJson(exchange, 200, api.post(name, body(exchange)));
@@ -133,6 +136,8 @@ public final class Console implements Pages, AutoCloseable {
     checkReads(exchange);
     if (path.equals(WATCH)) {
       watch(exchange);
+    } else if (name.equals("login")) {
+      sendJson(exchange, 200, Json.write(oidc));
     } else {
       sendJson(exchange, 200, api.get(name, exchange));
     }
@@ -149,7 +154,10 @@ public final class Console implements Pages, AutoCloseable {
   private void watch(Exchange exchange) throws IOException, Refusal {
     WatchStream stream =
         new WatchStream(
-            node, exchange.parameter("subject"), Api.number(exchange, "fromId", 1), watchLifetime);
+            node.as(exchange),
+            exchange.parameter("subject"),
+            Api.number(exchange, "fromId", 1),
+            watchLifetime);
     prepare(exchange, WatchStream.CONTENT_TYPE);
     exchange.sendStream(200);
     stream.writeTo(exchange);
@@ -188,7 +196,7 @@ public final class Console implements Pages, AutoCloseable {
     exchange.send(unchanged ? 304 : 200, asset.content().toByteArray());
   }
 
-  private static void send(Exchange exchange, Refusal refusal) throws IOException {
+  private void send(Exchange exchange, Refusal refusal) throws IOException {
     if (refusal.status() == 401) {
       exchange.responseHeaders().set("WWW-Authenticate", "Bearer realm=\"RaftBroker console\"");
     }
@@ -201,16 +209,16 @@ public final class Console implements Pages, AutoCloseable {
     }
   }
 
-  private static void sendJson(Exchange exchange, int status, String json) throws IOException {
+  private void sendJson(Exchange exchange, int status, String json) throws IOException {
     prepare(exchange, "application/json");
     exchange.send(status, (json + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
-  private static void prepare(Exchange exchange, String contentType) {
+  private void prepare(Exchange exchange, String contentType) {
     Headers headers = exchange.responseHeaders();
     headers.set("Content-Type", contentType);
     headers.set("Cache-Control", "no-store");
-    headers.set("Content-Security-Policy", POLICY);
+    headers.set("Content-Security-Policy", policy);
     headers.set("Cross-Origin-Opener-Policy", "same-origin");
     headers.set("Cross-Origin-Resource-Policy", "same-origin");
     headers.set("Referrer-Policy", "no-referrer");

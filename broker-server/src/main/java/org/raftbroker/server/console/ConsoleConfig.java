@@ -1,33 +1,55 @@
 package org.raftbroker.server.console;
 
-import java.util.regex.Pattern;
+import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
-import org.raftbroker.config.Secret;
 
 /**
- * Access to the console, and its limits. YAML section {@code http.console}.
+ * The console and its limits. YAML section {@code http.console}.
  *
- * @param enabled whether the node has a console; default true. Without a token, only this machine
- *     can use it
- * @param token the password for the console; 16 to 256 visible ASCII characters. Default none: the
- *     console then only answers if the HTTP port is on a loopback address
+ * @param enabled whether the node has a console; default true
  * @param threads how many requests are served at the same time; 4. Metrics have their own threads,
  *     so the console cannot delay health checks and scrapes
  * @param watchers how many subjects can be watched at the same time, over all pages; 8. Each needs
  *     a thread and a connection
  */
-public record ConsoleConfig(boolean enabled, Secret token, int threads, int watchers) {
-  public static final ConsoleConfig DEFAULT = new ConsoleConfig(true, new Secret(""), 4, 8);
+public record ConsoleConfig(boolean enabled, Oidc oidc, int threads, int watchers) {
+  public static final ConsoleConfig DEFAULT = new ConsoleConfig(true, Oidc.NONE, 4, 8);
 
-  /** Shorter tokens could be guessed. A header can carry these characters. */
-  private static final Pattern TOKEN = Pattern.compile("[!-~]{16,256}");
+  /**
+   * Where people log in with OpenID Connect. The page is a public client, so nothing here is
+   * secret.
+   */
+  public record Oidc(String clientId, String authorizationUrl, String tokenUrl, String scope) {
+    static final Oidc NONE = new Oidc("", "", "", "openid");
+
+    static Oidc read(ConfigSection yaml) {
+      Oidc oidc =
+          new Oidc(
+              yaml.text("clientId", ""),
+              yaml.text("authorizationUrl", ""),
+              yaml.text("tokenUrl", ""),
+              yaml.text("scope", NONE.scope));
+      if (!oidc.equals(NONE)) {
+        if (oidc.clientId.isEmpty()) {
+          yaml.problem("clientId", "missing; give the console's id at the identity provider");
+        }
+        if (!Address.isProtectedUrl(oidc.authorizationUrl)) {
+          yaml.problem(
+              "authorizationUrl", "must be the provider's authorization_endpoint, with https");
+        }
+        if (!Address.isProtectedUrl(oidc.tokenUrl)) {
+          yaml.problem("tokenUrl", "must be the provider's token_endpoint, with https");
+        }
+      }
+      return oidc;
+    }
+  }
 
   public static ConsoleConfig read(ConfigSection yaml) {
-    boolean enabled = yaml.flag("enabled", DEFAULT.enabled);
-    String token = yaml.text("token", "");
-    if (!token.isEmpty() && !TOKEN.matcher(token).matches()) {
-      yaml.problem("token", "must be 16 to 256 visible ASCII characters without spaces");
-    }
-    return new ConsoleConfig(enabled, new Secret(token), DEFAULT.threads, DEFAULT.watchers);
+    return new ConsoleConfig(
+        yaml.flag("enabled", DEFAULT.enabled),
+        Oidc.read(yaml.section("oidc")),
+        DEFAULT.threads,
+        DEFAULT.watchers);
   }
 }

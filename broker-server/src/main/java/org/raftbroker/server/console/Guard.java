@@ -1,47 +1,23 @@
 package org.raftbroker.server.console;
 
 import com.sun.net.httpserver.Headers;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
-import org.raftbroker.config.Secret;
 
 /**
- * Decides who may use the console. With a token: everyone who knows it. Without a token: only this
- * machine, and only if the port is on a loopback address. Pages of other sites never may: browsers
- * send the site of the page, and the host name under which it addresses this node.
+ * Keeps pages of other sites away from the console: browsers send the site of the page, and the
+ * host name under which it addresses this node. Tokens are checked by the gRPC port, as for any
+ * client.
  */
-record Guard(Address listen, Secret token) {
-  private static final String SCHEME = "Bearer ";
+record Guard(Address listen, boolean isSecured) {
   private static final Set<String> OWN_SITE = Set.of("same-origin", "none");
 
-  boolean isOpen() {
-    return !token.reveal().isEmpty() || listen.isLoopback();
-  }
-
-  /** Refuses the request if the console is closed. Not even the page is shown then. */
-  void checkOpen() throws Refusal {
-    if (!isOpen()) {
-      throw new Refusal(
-          403,
-          "CONSOLE_CLOSED",
-          "the console is closed: other machines can reach "
-              + listen
-              + ", and it has no token. Set http.console.token"
-              + " (BROKER_HTTP_CONSOLE_TOKEN) on this node, or let it listen on a loopback address"
-              + " (listen.http)");
-    }
-  }
-
   void check(String method, Headers headers) throws Refusal {
-    checkOpen();
+
     checkSite(headers);
-    if (token.reveal().isEmpty()) {
+    if (!isSecured) {
       checkHost(headers.getFirst("Host"));
-    } else {
-      checkToken(headers.getFirst("Authorization"));
     }
     if (method.equals("POST") && !isJson(headers.getFirst("Content-Type"))) {
       // Browsers let pages of other sites send forms and text without permission, but not JSON.
@@ -88,23 +64,8 @@ record Guard(Address listen, Secret token) {
           "HOST_UNKNOWN",
           "the request is for host "
               + shown(name)
-              + "; without a token (http.console.token) the console answers only as localhost or"
+              + "; without security.certificates the console answers only as localhost or"
               + " 127.0.0.1");
-    }
-  }
-
-  private void checkToken(@Nullable String authorization) throws Refusal {
-    if (authorization == null || !authorization.startsWith(SCHEME)) {
-      throw new Refusal(
-          401,
-          "TOKEN_REQUIRED",
-          "this console needs a token: send the value of http.console.token as Authorization:"
-              + " Bearer");
-    }
-    byte[] given = authorization.substring(SCHEME.length()).getBytes(StandardCharsets.UTF_8);
-    // In constant time, so that the duration does not reveal how much of the token was right.
-    if (!MessageDigest.isEqual(given, token.reveal().getBytes(StandardCharsets.UTF_8))) {
-      throw new Refusal(401, "TOKEN_WRONG", "the token is not the http.console.token of this node");
     }
   }
 

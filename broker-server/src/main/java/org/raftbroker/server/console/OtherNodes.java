@@ -1,12 +1,12 @@
 package org.raftbroker.server.console;
 
+import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /** The gRPC ports of the other members, which the console reads for the cluster's totals. */
 public interface OtherNodes {
   /** Calls a unary method. Fails if the answer does not arrive in time. */
   <Q, A> CompletableFuture<A> ask(
-      String memberId, MethodDescriptor<Q, A> method, Q question, Duration timeout);
+      String memberId, MethodDescriptor<Q, A> method, Q question, CallOptions options);
 }

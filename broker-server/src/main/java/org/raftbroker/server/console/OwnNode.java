@@ -3,20 +3,26 @@ package org.raftbroker.server.console;
 import com.google.protobuf.Any;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.ErrorInfo;
+import io.grpc.CallCredentials;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.BlockingClientCall;
 import io.grpc.stub.ClientCalls;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.Executor;
 import org.raftbroker.config.Address;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.server.http.Exchange;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.PortTls;
+import org.raftbroker.tls.NodeCredentials;
 
 /**
  * This node's gRPC port, as its own console calls it. The console has no more rights than any other
@@ -29,30 +35,67 @@ public final class OwnNode implements AutoCloseable {
   /** Longer than a publish waits for a majority, so that the page gets the node's reason. */
   private static final Duration PUBLISH_PATIENCE = Duration.ofSeconds(15);
 
+  private static final Metadata.Key<String> AUTHORIZATION =
+      Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
+
   private final ManagedChannel channel;
+  private final String authorization;
 
   /** Creates a client for the address on which the node listens for gRPC. */
-  public OwnNode(Address listen, int maxMessageBytes, EventLoops loops) {
+  public OwnNode(NodeCredentials own, Address listen, int maxMessageBytes, EventLoops loops) {
     String loopback = listen.host().indexOf(':') < 0 ? "127.0.0.1" : "::1";
     String host = listen.isWildcard() ? loopback : listen.host();
     this.channel =
         loops
-            .connect(NettyChannelBuilder.forAddress(host, listen.port()))
-            .usePlaintext()
+            .connect(PortTls.toSelf(own, new Address(host, listen.port())))
             .maxInboundMessageSize(maxMessageBytes)
             .build();
+    this.authorization = "";
+  }
+
+  private OwnNode(ManagedChannel channel, String authorization) {
+    this.channel = channel;
+    this.authorization = authorization;
+  }
+
+  /** Returns the same connection, for calls with the token of a person's request. */
+  OwnNode as(Exchange request) {
+    return new OwnNode(
+        channel,
+        Objects.requireNonNullElse(request.requestHeaders().getFirst("Authorization"), ""));
+  }
+
+  /**
+   * Returns the person's token. Even an empty one is sent: it counts before a node's certificate.
+   */
+  CallCredentials person() {
+    return new CallCredentials() {
+      @Override
+      public void applyRequestMetadata(
+          RequestInfo request, Executor mayBlock, MetadataApplier call) {
+        Metadata headers = new Metadata();
+        headers.put(AUTHORIZATION, authorization.replaceAll("[^ -~]", "?"));
+        call.apply(headers);
+      }
+    };
   }
 
   BrokerGrpc.BrokerBlockingStub reader() {
-    return BrokerGrpc.newBlockingStub(channel).withDeadlineAfter(READ_PATIENCE);
+    return BrokerGrpc.newBlockingStub(channel)
+        .withCallCredentials(person())
+        .withDeadlineAfter(READ_PATIENCE);
   }
 
   BrokerGrpc.BrokerBlockingStub publisher() {
-    return BrokerGrpc.newBlockingStub(channel).withDeadlineAfter(PUBLISH_PATIENCE);
+    return BrokerGrpc.newBlockingStub(channel)
+        .withCallCredentials(person())
+        .withDeadlineAfter(PUBLISH_PATIENCE);
   }
 
   AdminGrpc.AdminBlockingStub admin() {
-    return AdminGrpc.newBlockingStub(channel).withDeadlineAfter(READ_PATIENCE);
+    return AdminGrpc.newBlockingStub(channel)
+        .withCallCredentials(person())
+        .withDeadlineAfter(READ_PATIENCE);
   }
 
   /** Starts a subscription that is read message by message and ends after {@code lifetime}. */
@@ -61,7 +104,7 @@ public final class OwnNode implements AutoCloseable {
     return ClientCalls.blockingV2ServerStreamingCall(
         channel,
         BrokerGrpc.getSubscribeMethod(),
-        CallOptions.DEFAULT.withDeadlineAfter(lifetime),
+        CallOptions.DEFAULT.withCallCredentials(person()).withDeadlineAfter(lifetime),
         request);
   }
 
@@ -90,7 +133,8 @@ public final class OwnNode implements AutoCloseable {
   private static int httpStatus(Status.Code code) {
     return switch (code) {
       case INVALID_ARGUMENT, OUT_OF_RANGE -> 400;
-      case PERMISSION_DENIED, UNAUTHENTICATED -> 403;
+      case UNAUTHENTICATED -> 401;
+      case PERMISSION_DENIED -> 403;
       case NOT_FOUND -> 404;
       case ALREADY_EXISTS, FAILED_PRECONDITION, ABORTED -> 409;
       case RESOURCE_EXHAUSTED -> 429;

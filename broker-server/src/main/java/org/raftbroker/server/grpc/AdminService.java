@@ -1,5 +1,7 @@
 package org.raftbroker.server.grpc;
 
+import static org.raftbroker.server.grpc.UnaryHandler.Method.requiring;
+
 import io.grpc.ServerServiceDefinition;
 import java.time.Instant;
 import java.util.Map;
@@ -9,6 +11,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
@@ -28,6 +31,7 @@ import org.raftbroker.server.delivery.SubscriptionStatus;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
 
 /** The administration service. Runs on event loops and never blocks. */
@@ -36,6 +40,8 @@ public record AdminService(
     Membership membership,
     Shards shards,
     ClusterAdmin cluster,
+    AccessAdmin access,
+    Quotas quotas,
     Delivery delivery,
     BooleanSupplier ready,
     Supplier<Activity> activity) {
@@ -50,10 +56,14 @@ public record AdminService(
       LimitsConfig limits, EventLoops loops, RequestObserver observer) {
     ServiceBinding nodes =
         new ServiceBinding(AdminGrpc.getServiceDescriptor(), limits, loops, observer)
-            .unary(AdminGrpc.getDescribeNodeMethod(), this::describe)
-            .unary(AdminGrpc.getTransferLeadershipMethod(), this::transferLeadership)
-            .unary(AdminGrpc.getListSubscriptionsMethod(), this::subscriptions);
-    return new SubjectAdmin(shards).bindTo(cluster.bindTo(nodes)).build();
+            .unary(AdminGrpc.getDescribeNodeMethod(), requiring(Action.MONITOR, this::describe))
+            .audited(
+                AdminGrpc.getTransferLeadershipMethod(),
+                requiring(Action.ADMINISTER, this::transferLeadership))
+            .unary(
+                AdminGrpc.getListSubscriptionsMethod(),
+                requiring(Action.MONITOR, this::subscriptions));
+    return new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(nodes))).build();
   }
 
   private CompletableFuture<NodeDescription> describe(DescribeNodeRequest request) {

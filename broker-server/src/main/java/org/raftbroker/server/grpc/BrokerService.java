@@ -14,11 +14,14 @@ import org.raftbroker.proto.IncIdxResponse;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
+import org.raftbroker.proto.admin.Action;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.delivery.Delivery;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.peer.PeerBroadcast;
+import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
 
@@ -31,6 +34,7 @@ public final class BrokerService {
   private final Delivery delivery;
   private final PeerBroadcast broadcast;
   private final LimitsConfig limits;
+  private final Quotas quotas;
   private final EventLoops loops;
   private final RequestObserver observer;
   private final MessageTracer tracer;
@@ -45,6 +49,7 @@ public final class BrokerService {
       Delivery delivery,
       PeerBroadcast broadcast,
       LimitsConfig limits,
+      Quotas quotas,
       EventLoops loops,
       RequestObserver observer,
       MessageTracer tracer) {
@@ -52,6 +57,7 @@ public final class BrokerService {
     this.delivery = delivery;
     this.broadcast = broadcast;
     this.limits = limits;
+    this.quotas = quotas;
     this.loops = loops;
     this.observer = observer;
     this.tracer = tracer;
@@ -85,10 +91,12 @@ public final class BrokerService {
         .encoded(BrokerGrpc.getPublishStreamMethod(), streams.bound(publishStreams))
         .encoded(
             BrokerGrpc.getSubscribeMethod(),
-            streams.bound(new SubscribeHandler(delivery, false, unread, loops, observer, tracer)))
+            streams.bound(
+                new SubscribeHandler(delivery, quotas, false, unread, loops, observer, tracer)))
         .encoded(
             BrokerGrpc.getSubscribeBatchesMethod(),
-            streams.bound(new SubscribeHandler(delivery, true, unread, loops, observer, tracer)))
+            streams.bound(
+                new SubscribeHandler(delivery, quotas, true, unread, loops, observer, tracer)))
         .encodedUnary(
             BrokerGrpc.getFetchMethod(),
             this::fetch,
@@ -99,11 +107,12 @@ public final class BrokerService {
         .build();
   }
 
-  private CompletableFuture<PublishResponse> publish(PublishRequest request) {
+  private CompletableFuture<PublishResponse> publish(Caller caller, PublishRequest request) {
     long arrivedNanos = System.nanoTime();
-    NewMessage message = wire.toNewMessage(request);
+    NewMessage message = checked(caller, request);
     Shard shard = shards.of(message.subject());
-    WireFormat.checkBody(message, shard.settings(message.subject()));
+    quotas.requireRate(message.subject());
+    quotas.store(message.subject(), request);
     CompletableFuture<Outcome> outcome = shard.publish(List.of(message));
     if (tracer.follows(message)) {
       MessageTracer.Publish publish =
@@ -122,29 +131,42 @@ public final class BrokerService {
     return PublishResponse.newBuilder().setId(outcome.id(0)).setLeader(leader.address()).build();
   }
 
-  private PublishFrame frame(List<PublishRequest> requests) {
-    return PublishFrame.of(requests, wire, shards, limits, tracer);
+  private NewMessage checked(Caller caller, PublishRequest request) {
+    NewMessage message = wire.toNewMessage(request);
+    caller.require(Action.PUBLISH, message.subject());
+    WireFormat.checkBody(message, shards.of(message.subject()).settings(message.subject()));
+    return message;
   }
 
-  private CompletableFuture<Encoded> publishBatch(PublishBatchRequest request) {
-    PublishFrame frame = frame(request.getMessagesList());
+  private PublishFrame frame(Caller caller, List<PublishRequest> requests) {
+    return PublishFrame.of(
+        requests, request -> checked(caller, request), quotas, shards, limits, tracer);
+  }
+
+  private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
+    PublishFrame frame = frame(caller, request.getMessagesList());
     CompletableFuture<List<PublishFrame>> answered = new CompletableFuture<>();
     frame.publish(() -> answered.complete(List.of(frame)));
     return answered.thenApply(
         frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()));
   }
 
-  private CompletableFuture<Encoded> fetch(FetchRequest request) {
+  private CompletableFuture<Encoded> fetch(Caller caller, FetchRequest request) {
     Subject subject = new Subject(request.getSubject());
+    caller.require(Action.FETCH, subject);
     return shards
         .of(subject)
         .fetch(subject, WireFormat.id(request))
         .thenApply(message -> Encoded.of(message.frame()));
   }
 
-  private CompletableFuture<BroadcastResponse> broadcast(PublishRequest request) {
+  private CompletableFuture<BroadcastResponse> broadcast(Caller caller, PublishRequest request) {
+    NewMessage message = wire.toNewMessage(request);
+    caller.require(Action.BROADCAST, message.subject());
+    quotas.requireRate(message.subject());
+    quotas.send(message.subject(), request);
     return broadcast
-        .broadcast(wire.toNewMessage(request))
+        .broadcast(message)
         .thenApply(
             reach ->
                 BroadcastResponse.newBuilder()
@@ -154,11 +176,15 @@ public final class BrokerService {
                     .build());
   }
 
-  private CompletableFuture<IncIdxResponse> reserve(IncIdxRequest request) {
+  private CompletableFuture<IncIdxResponse> reserve(Caller caller, IncIdxRequest request) {
     Subject subject = new Subject(request.getSubject());
+    caller.require(Action.RESERVE, subject);
+    int count = WireFormat.count(request);
+    quotas.requireRate(subject);
+    quotas.store(subject, request);
     return shards
         .of(subject)
-        .reserve(subject, WireFormat.count(request))
+        .reserve(subject, count)
         .thenApply(lastId -> IncIdxResponse.newBuilder().setNewIdx(lastId).build());
   }
 }

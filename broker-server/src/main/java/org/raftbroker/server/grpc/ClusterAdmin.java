@@ -1,8 +1,11 @@
 package org.raftbroker.server.grpc;
 
+import static org.raftbroker.server.grpc.UnaryHandler.Method.requiring;
+
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.ClusterDescription;
@@ -21,8 +24,8 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
     return admin
         .unary(
             AdminGrpc.getDescribeClusterMethod(),
-            request -> CompletableFuture.completedFuture(description()))
-        .unary(AdminGrpc.getChangeClusterMethod(), this::change);
+            requiring(Action.MONITOR, request -> CompletableFuture.completedFuture(description())))
+        .audited(AdminGrpc.getChangeClusterMethod(), requiring(Action.ADMINISTER, this::change));
   }
 
   private CompletableFuture<ClusterDescription> change(ChangeClusterRequest request) {

@@ -70,7 +70,8 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
                           .setDescription(refusal.getMessage()))
                   .build()));
     }
-    int retryMillis = retryMillis(refusal.reason());
+    String ownRetry = refusal.metadata().get(BrokerException.RETRY_MILLIS);
+    long retryMillis = ownRetry == null ? retryMillis(refusal.reason()) : Long.parseLong(ownRetry);
     if (retryMillis > 0) {
       proto.addDetails(
           Any.pack(
@@ -117,18 +118,28 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           MALFORMED_REQUEST,
           SHARD_INVALID,
           SETTING_INVALID,
-          PAGE_INVALID ->
+          PAGE_INVALID,
+          POLICY_INVALID ->
           Code.INVALID_ARGUMENT;
-      case SUBJECT_RESERVED, NOT_A_PEER -> Code.PERMISSION_DENIED;
+      case CREDENTIAL_MISSING, CREDENTIAL_INVALID -> Code.UNAUTHENTICATED;
+      // Clients resume after UNAVAILABLE, and then send their renewed credential.
+      case CREDENTIAL_EXPIRED, ACCESS_UNAVAILABLE -> Code.UNAVAILABLE;
+      case SUBJECT_RESERVED, NOT_A_PEER, NOT_PERMITTED -> Code.PERMISSION_DENIED;
       case ID_NOT_PUBLISHED,
           ID_RESERVED,
           MESSAGE_EXPIRED,
           MESSAGE_REMOVED,
           SUBJECT_NOT_FOUND,
-          MEMBER_UNKNOWN ->
+          MEMBER_UNKNOWN,
+          NOT_IN_POLICY ->
           Code.NOT_FOUND;
       case KEY_REUSED, SUBJECT_EXISTS -> Code.ALREADY_EXISTS;
-      case BODY_TOO_LARGE, TOO_MANY_PENDING, TOO_MANY_STREAMS, TOO_MUCH_UNREAD, BACKLOG_FULL ->
+      case BODY_TOO_LARGE,
+          TOO_MANY_PENDING,
+          TOO_MANY_STREAMS,
+          TOO_MUCH_UNREAD,
+          BACKLOG_FULL,
+          QUOTA_EXCEEDED ->
           Code.RESOURCE_EXHAUSTED;
       case NO_QUORUM, SHUTTING_DOWN, SHARD_STOPPED, ARCHIVE_NOT_OPEN, ARCHIVE_UNAVAILABLE ->
           Code.UNAVAILABLE;
@@ -162,7 +173,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
       case TOO_MANY_PENDING -> 100; // a few group commits
       case NO_QUORUM -> 500; // about the time of an election
       case SHUTTING_DOWN, SHARD_STOPPED -> 1000; // another node may serve it at once
-      case TOO_MUCH_UNREAD, ARCHIVE_UNAVAILABLE -> 1000;
+      case TOO_MUCH_UNREAD, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
       case ARCHIVE_NOT_OPEN, BACKLOG_FULL -> 5000; // needs a database to recover
       default -> 0;
     };

@@ -18,11 +18,14 @@ import org.raftbroker.config.Address;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.server.access.Access;
 import org.raftbroker.server.cluster.ClusterService;
-import org.raftbroker.server.peer.ClusterSecret;
+import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.PortTls;
+import org.raftbroker.tls.NodeCertificates;
 
 /**
  * The node's gRPC port. It serves the public service, administration, other nodes, health and
@@ -60,24 +63,34 @@ public final class GrpcServer {
       AdminService admin,
       PeerService peers,
       ClusterService cluster,
-      ClusterSecret secret,
+      PeerCredentials credentials,
+      Access access,
       RequestObserver observer) {
     this.broker = broker;
+    NodeCertificates certificates = credentials.node().certificates();
+    ClientCertificates ofClients = new ClientCertificates(certificates);
+    Authentication clients = new Authentication(access, ofClients, connections, loops, observer);
+    PeersOnly nodes = new PeersOnly(credentials, observer);
     NettyServerBuilder builder =
         loops
             .serve(
                 NettyServerBuilder.forAddress(new InetSocketAddress(listen.host(), listen.port())),
                 connections)
-            .addService(broker.definition())
-            .addService(admin.definition(limits, loops, observer))
+            .addService(ServerInterceptors.intercept(broker.definition(), clients))
             .addService(
-                ServerInterceptors.intercept(peers.definition(), new PeersOnly(secret, observer)))
-            .addService(ServerInterceptors.intercept(cluster, new PeersOnly(secret, observer)))
+                ServerInterceptors.intercept(admin.definition(limits, loops, observer), clients))
+            .addService(ServerInterceptors.intercept(peers.definition(), nodes))
+            .addService(ServerInterceptors.intercept(cluster, nodes))
             .addService(health.getHealthService())
-            .addService(ProtoReflectionServiceV1.newInstance())
-            .addService(reflectionForOlderTools())
+            .addService(
+                ServerInterceptors.intercept(ProtoReflectionServiceV1.newInstance(), clients))
+            .addService(ServerInterceptors.intercept(reflectionForOlderTools(), clients))
+            .addTransportFilter(ofClients)
             .addTransportFilter(StreamLimit.counting())
             .addTransportFilter(broker.unread().counting());
+    if (certificates != null) {
+      builder.sslContext(PortTls.grpc(certificates));
+    }
     bound(builder, limits);
     this.server = builder.build();
     serving(false);

@@ -5,26 +5,33 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.grpc.Status.Code;
+import java.util.Objects;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.server.peer.ClusterSecret;
+import org.raftbroker.server.peer.PeerCredentials;
+import org.raftbroker.tls.Holder;
 
-/** Accepts calls only from nodes of this cluster, which prove that they know its secret. */
-record PeersOnly(ClusterSecret secret, RequestObserver observer) implements ServerInterceptor {
+/** Accepts calls only from nodes of this cluster. With certificates, a node must prove its name. */
+record PeersOnly(PeerCredentials own, RequestObserver observer) implements ServerInterceptor {
   @Override
   public <Q, A> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
-    String shown = headers.get(ClusterSecret.KEY);
-    if (shown == null) {
-      refuse(call, Code.UNAUTHENTICATED, "the metadata key raftbroker-cluster is missing");
-    } else if (!secret.matches(shown)) {
-      refuse(call, Code.PERMISSION_DENIED, "the metadata key raftbroker-cluster has a wrong value");
-    } else if (!secret.terms().equals(headers.get(ClusterSecret.TERMS))) {
+    String id = own.node().idIn(Objects.requireNonNullElse(headers.get(PeerCredentials.NAME), ""));
+    Holder holder = ClientCertificates.ofConnection(call);
+    String terms = headers.get(PeerCredentials.TERMS);
+    if (id == null) {
+      refuse(call, Code.PERMISSION_DENIED, "the caller is no node, or has another cluster.name");
+    } else if (own.node().certificates() != null && (holder == null || !holder.isNode(id))) {
+      refuse(
+          call,
+          Code.PERMISSION_DENIED,
+          "the caller lacks the certificate of the node that it claims to be");
+    } else if (!own.terms().equals(terms)) {
       refuse(
           call,
           Code.FAILED_PRECONDITION,
-          "this cluster has %s, the caller has %s"
-              .formatted(secret.terms(), headers.get(ClusterSecret.TERMS)));
+          "this cluster has %s, the caller has %s; they must be the same on all nodes"
+              .formatted(own.terms(), terms));
     } else {
       return next.startCall(call, headers);
     }
@@ -34,11 +41,7 @@ record PeersOnly(ClusterSecret secret, RequestObserver observer) implements Serv
   private void refuse(ServerCall<?, ?> call, Code code, String what) {
     ErrorStatus.of(
             new BrokerException(
-                Reason.NOT_A_PEER,
-                "only nodes of this cluster may call this: "
-                    + what
-                    + "; cluster.secret, cluster.shards and archive.enabled must be the same on all"
-                    + " nodes"),
+                Reason.NOT_A_PEER, "only nodes of this cluster may call this: " + what),
             code)
         .end(call, observer);
   }

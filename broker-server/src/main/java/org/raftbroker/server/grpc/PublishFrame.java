@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
@@ -11,6 +12,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.storage.Outcome;
 
 /**
@@ -38,11 +40,13 @@ final class PublishFrame {
    * Validates the messages without publishing them. An invalid message gets its error as its
    * result; the other messages are published.
    *
-   * @throws BrokerException {@link Reason#BATCH_INVALID} if the whole frame is refused
+   * @throws BrokerException {@link Reason#BATCH_INVALID} or {@link Reason#QUOTA_EXCEEDED} if the
+   *     whole frame is refused
    */
   static PublishFrame of(
       List<PublishRequest> requests,
-      WireFormat wire,
+      Function<PublishRequest, NewMessage> check,
+      Quotas quotas,
       Shards shards,
       LimitsConfig limits,
       MessageTracer tracer) {
@@ -54,25 +58,19 @@ final class PublishFrame {
               requests.size(), limits.maxBatchMessages()));
     }
     PublishFrame frame = new PublishFrame(requests.size(), tracer);
-    @Nullable Part[] partByShard = new @Nullable Part[shards.all().size()];
-    for (int i = 0; i < requests.size(); i++) {
+    @Nullable NewMessage[] valid = new @Nullable NewMessage[requests.size()];
+    for (int i = 0; i < valid.length; i++) {
+      NewMessage message;
       try {
-        NewMessage message = wire.toNewMessage(requests.get(i));
-        Shard shard = shards.of(message.subject());
-        WireFormat.checkBody(message, shard.settings(message.subject()));
-        Part part = partByShard[shard.number()];
-        if (part == null) {
-          part = new Part(shard, requests.size() - i);
-          partByShard[shard.number()] = part;
-          frame.parts.add(part);
-        }
-        part.add(i, message);
-        part.isFollowed |= tracer.follows(message);
-        frame.weight += message.weight();
-        frame.bodyBytes += message.body().size();
+        message = check.apply(requests.get(i));
       } catch (BrokerException refusal) {
         frame.errors[i] = ErrorStatus.of(refusal);
+        continue;
       }
+      // Refuses the whole frame: later messages would overtake a single one that must be repeated.
+      quotas.requireRate(message.subject());
+      valid[i] = message;
+      frame.bodyBytes += message.body().size();
     }
     if (requests.size() > 1 && frame.bodyBytes > limits.maxBodyBytes()) {
       throw new BrokerException(
@@ -82,7 +80,37 @@ final class PublishFrame {
                   + " (limits.maxBodyBytes); send smaller frames",
               frame.bodyBytes, limits.maxBodyBytes()));
     }
+    frame.split(requests, valid, quotas, shards);
     return frame;
+  }
+
+  private void split(
+      List<PublishRequest> requests, @Nullable NewMessage[] valid, Quotas quotas, Shards shards) {
+    @Nullable Part[] partByShard = new @Nullable Part[shards.all().size()];
+    for (int i = 0; i < valid.length; i++) {
+      NewMessage message = valid[i];
+      if (message == null) {
+        continue;
+      }
+
+      try {
+        quotas.store(message.subject(), requests.get(i));
+      } catch (BrokerException refusal) {
+        errors[i] = ErrorStatus.of(refusal);
+        bodyBytes -= message.body().size();
+        continue;
+      }
+      Shard shard = shards.of(message.subject());
+      Part part = partByShard[shard.number()];
+      if (part == null) {
+        part = new Part(shard, valid.length - i);
+        partByShard[shard.number()] = part;
+        parts.add(part);
+      }
+      part.add(i, message);
+      part.isFollowed |= tracer.follows(message);
+      weight += message.weight();
+    }
   }
 
   /**

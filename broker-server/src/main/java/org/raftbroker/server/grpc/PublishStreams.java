@@ -12,12 +12,13 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishStreamRequest;
+import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 
 /**
@@ -30,7 +31,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   /** Most results in one response, some tens of kilobytes; a single larger frame may exceed it. */
   private static final int MAX_RESULTS = 4096;
 
-  private final Function<List<PublishRequest>, PublishFrame> frames;
+  private final BiFunction<Caller, List<PublishRequest>, PublishFrame> frames;
   private final Leader leader;
   private final LimitsConfig limits;
   private final EventLoops loops;
@@ -39,7 +40,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   private volatile @Nullable BrokerException ended;
 
   PublishStreams(
-      Function<List<PublishRequest>, PublishFrame> frames,
+      BiFunction<Caller, List<PublishRequest>, PublishFrame> frames,
       Leader leader,
       LimitsConfig limits,
       EventLoops loops,
@@ -74,6 +75,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   /** One stream. Only touched on its event loop, unless stated otherwise. */
   private final class Call extends ServerCall.Listener<Request<PublishStreamRequest>> {
     private final ServerCall<Request<PublishStreamRequest>, Encoded> call;
+    private final Caller caller = Authentication.caller();
     private final EventExecutor loop = loops.current();
 
     /** Set by the thread that answers a frame, so that many frames need one task on the loop. */
@@ -82,6 +84,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final Queue<PublishFrame> unanswered = new ArrayDeque<>();
     private long unansweredBytes;
     private int unansweredMessages;
+    private Runnable unwatch = () -> {};
     private boolean reading;
     private boolean halfClosed;
     private boolean closed;
@@ -92,6 +95,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     void start() {
+      unwatch = caller.watch(() -> {}, this::end); // each message has its own check
+
       call.sendHeaders(new Metadata());
       readOn();
     }
@@ -109,9 +114,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       }
       PublishFrame frame;
       try {
-        frame = frames.apply(request.message().getMessagesList());
+        frame = frames.apply(caller, request.message().getMessagesList());
       } catch (BrokerException refusal) {
-        // The whole frame is invalid, so there is no single message to answer with an error.
+        // The whole frame is refused, so there is no single message to answer with an error.
         endHere(refusal);
         return;
       }
@@ -138,12 +143,13 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       // The shards still publish the messages that they received, but no client is left to answer.
       unanswered.clear();
       closed = true;
-      open.remove(this);
+      onComplete();
     }
 
     @Override
     public void onComplete() {
       open.remove(this);
+      unwatch.run();
     }
 
     /** Called on any thread. */

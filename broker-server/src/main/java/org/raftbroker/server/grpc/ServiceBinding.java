@@ -10,8 +10,6 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.server.transport.EventLoops;
 
@@ -41,24 +39,29 @@ final class ServiceBinding {
    * Binds a method with one request and one response. {@code does} runs on event loops, so it must
    * not block. It may throw instead of failing the future, which may complete on any thread.
    */
-  <Q, A> ServiceBinding unary(
-      MethodDescriptor<Q, A> method, Function<Q, CompletableFuture<A>> does) {
+  <Q, A> ServiceBinding unary(MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
     return unary(method, does, (request, answer, nanos) -> {});
   }
 
   <Q, A> ServiceBinding unary(
       MethodDescriptor<Q, A> method,
-      Function<Q, CompletableFuture<A>> does,
+      UnaryHandler.Method<Q, A> does,
       UnaryHandler.Answered<Q, A> answered) {
     return bind(
         method.toBuilder(requests(method), method.getResponseMarshaller()).build(),
         new UnaryHandler<>(does, answered, loops, observer, null));
   }
 
+  /** Binds a unary method whose calls go to the audit log. */
+  <Q extends Message, A> ServiceBinding audited(
+      MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
+    return unary(method, new Audit<>(String.valueOf(method.getBareMethodName()), does));
+  }
+
   /** Binds a unary method with an encoded response; {@code unread} limits those of mere reads. */
   <Q> ServiceBinding encodedUnary(
       MethodDescriptor<Q, ?> method,
-      Function<Q, CompletableFuture<Encoded>> does,
+      UnaryHandler.Method<Q, Encoded> does,
       UnaryHandler.Answered<Q, Encoded> answered,
       @Nullable UnreadAnswers unread) {
     return encoded(method, new UnaryHandler<>(does, answered, loops, observer, unread));

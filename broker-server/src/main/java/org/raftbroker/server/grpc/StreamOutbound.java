@@ -40,6 +40,7 @@ final class StreamOutbound implements Outbound {
   private Encoded batch = new Encoded();
   private int batched;
   private boolean open;
+  private boolean ended;
   private boolean waitsForRoom;
   private Runnable onRoom = () -> {};
 
@@ -157,7 +158,11 @@ final class StreamOutbound implements Outbound {
   /** Ends the call, whether it was opened or not. */
   void refuse(@Nullable Throwable failure) {
     open = false;
-    ErrorStatus.of(failure).end(call, handler.observer());
+    if (!ended) {
+      ended = true;
+      batched = 0;
+      ErrorStatus.of(failure).end(call, handler.observer());
+    }
   }
 
   private void send(byte[] frame) {

@@ -12,10 +12,12 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.DeleteSubjectResponse;
+import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
@@ -24,6 +26,8 @@ import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
@@ -31,7 +35,7 @@ import org.raftbroker.storage.SubjectState;
  * Administration of subjects. Changes go through the log; reads are answered by a replica of the
  * subject's shard. Runs on event loops and never blocks.
  */
-record SubjectAdmin(Shards shards) {
+record SubjectAdmin(Shards shards, Quotas quotas) {
   static final int MAX_PAGE_SIZE = 1000;
 
   private static final int DEFAULT_PAGE_SIZE = 100;
@@ -42,19 +46,21 @@ record SubjectAdmin(Shards shards) {
 
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin
-        .unary(AdminGrpc.getCreateSubjectMethod(), this::create)
+        .audited(AdminGrpc.getCreateSubjectMethod(), this::create)
         .unary(AdminGrpc.getListSubjectsMethod(), this::list)
-        .unary(
-            AdminGrpc.getDescribeSubjectMethod(),
-            request -> describe(new Subject(request.getSubject())))
-        .unary(AdminGrpc.getUpdateSubjectMethod(), this::update)
-        .unary(AdminGrpc.getPurgeSubjectMethod(), this::purge)
-        .unary(AdminGrpc.getDeleteSubjectMethod(), this::delete);
+        .unary(AdminGrpc.getDescribeSubjectMethod(), this::describeVisible)
+        .audited(AdminGrpc.getUpdateSubjectMethod(), this::update)
+        .audited(AdminGrpc.getPurgeSubjectMethod(), this::purge)
+        .audited(AdminGrpc.getDeleteSubjectMethod(), this::delete);
   }
 
-  private CompletableFuture<SubjectDescription> create(CreateSubjectRequest request) {
+  private CompletableFuture<SubjectDescription> create(
+      Caller caller, CreateSubjectRequest request) {
     Subject subject = new Subject(request.getSubject());
+    caller.require(Action.ADMINISTER, subject);
     SettingsChange settings = SettingsFormat.change(request.getSettings());
+    quotas.requireRate(subject);
+    quotas.store(subject, request);
     return done(
             shards.of(subject).create(subject, settings),
             new BrokerException(
@@ -63,8 +69,10 @@ record SubjectAdmin(Shards shards) {
         .thenCompose(nextId -> describe(subject));
   }
 
-  private CompletableFuture<SubjectDescription> update(UpdateSubjectRequest request) {
+  private CompletableFuture<SubjectDescription> update(
+      Caller caller, UpdateSubjectRequest request) {
     Subject subject = new Subject(request.getSubject());
+    caller.require(Action.ADMINISTER, subject);
     SettingsChange settings = SettingsFormat.change(request.getSettings());
     if (settings.equals(SettingsChange.NONE)) {
       throw new BrokerException(
@@ -74,8 +82,10 @@ record SubjectAdmin(Shards shards) {
         .thenCompose(nextId -> describe(subject));
   }
 
-  private CompletableFuture<PurgeSubjectResponse> purge(PurgeSubjectRequest request) {
+  private CompletableFuture<PurgeSubjectResponse> purge(
+      Caller caller, PurgeSubjectRequest request) {
     Subject subject = new Subject(request.getSubject());
+    caller.require(Action.ADMINISTER, subject);
     long upToId = request.getUpToId();
     if (upToId < 0) {
       throw new BrokerException(
@@ -89,8 +99,10 @@ record SubjectAdmin(Shards shards) {
         .thenApply(firstId -> PurgeSubjectResponse.newBuilder().setFirstId(firstId).build());
   }
 
-  private CompletableFuture<DeleteSubjectResponse> delete(DeleteSubjectRequest request) {
+  private CompletableFuture<DeleteSubjectResponse> delete(
+      Caller caller, DeleteSubjectRequest request) {
     Subject subject = new Subject(request.getSubject());
+    caller.require(Action.ADMINISTER, subject);
     return done(shards.of(subject).delete(subject), notFound(subject))
         .thenApply(nextId -> DeleteSubjectResponse.newBuilder().setNextId(nextId).build());
   }
@@ -103,6 +115,15 @@ record SubjectAdmin(Shards shards) {
             id == 0
                 ? CompletableFuture.failedFuture(refusal)
                 : CompletableFuture.completedFuture(id));
+  }
+
+  private CompletableFuture<SubjectDescription> describeVisible(
+      Caller caller, DescribeSubjectRequest request) {
+    Subject subject = new Subject(request.getSubject());
+    if (!new VisibleSubjects(caller.visible()).contains(subject)) {
+      caller.require(Action.FETCH, subject); // refuses, and names a permission that would do
+    }
+    return describe(subject);
   }
 
   private CompletableFuture<SubjectDescription> describe(Subject subject) {
@@ -118,12 +139,15 @@ record SubjectAdmin(Shards shards) {
             });
   }
 
-  private CompletableFuture<ListSubjectsResponse> list(ListSubjectsRequest request) {
+  private CompletableFuture<ListSubjectsResponse> list(Caller caller, ListSubjectsRequest request) {
     int pageSize = pageSize(request.getPageSize());
     String after = nameIn(request.getPageToken());
     List<CompletableFuture<List<KnownSubject>>> parts = new ArrayList<>();
-    for (Shard shard : shards.all()) {
-      parts.add(shard.subjects(request.getPrefix(), after, pageSize));
+    VisibleSubjects visible = new VisibleSubjects(caller.visible());
+    for (String prefix : visible.prefixesWithin(request.getPrefix())) {
+      for (Shard shard : shards.all()) {
+        parts.add(visible.read(shard, prefix, after, pageSize));
+      }
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
         .thenApply(

@@ -15,6 +15,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 
 /**
@@ -24,12 +27,28 @@ import org.raftbroker.server.transport.EventLoops;
  *     null for other methods
  */
 record UnaryHandler<Q, A>(
-    Function<Q, CompletableFuture<A>> method,
+    Method<Q, A> method,
     Answered<Q, A> answered,
     EventLoops loops,
     RequestObserver observer,
     @Nullable UnreadAnswers unread)
     implements ServerCallHandler<Request<Q>, A> {
+  /** Checks the caller's permission, and answers a request. */
+  @FunctionalInterface
+  interface Method<Q, A> {
+    CompletableFuture<A> call(Caller caller, Q request);
+
+    /**
+     * Returns a method that concerns the whole cluster, and so needs a permission on all subjects.
+     */
+    static <Q, A> Method<Q, A> requiring(Action action, Function<Q, CompletableFuture<A>> does) {
+      return (caller, request) -> {
+        caller.require(action, SubjectPattern.ALL);
+        return does.apply(request);
+      };
+    }
+  }
+
   /** Receives each response that was sent. Called on event loops. */
   @FunctionalInterface
   interface Answered<Q, A> {
@@ -57,6 +76,7 @@ record UnaryHandler<Q, A>(
   private final class Call extends ServerCall.Listener<Request<Q>>
       implements BiConsumer<A, Throwable>, Runnable {
     private final ServerCall<Request<Q>, A> call;
+    private final Caller caller = Authentication.caller();
     private final EventExecutor loop = loops.current();
     private final UnreadAnswers.@Nullable Room room;
 
@@ -105,7 +125,8 @@ record UnaryHandler<Q, A>(
       }
       CompletableFuture<A> future;
       try {
-        future = method.apply(theRequest());
+        caller.requireCredential(); // a client may send its request long after the headers
+        future = method.call(caller, theRequest());
       } catch (RuntimeException e) {
         close(ErrorStatus.of(e));
         return;

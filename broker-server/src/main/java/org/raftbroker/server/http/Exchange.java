@@ -14,6 +14,7 @@ import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.QueryStringDecoder;
+import io.netty.handler.ssl.SslHandler;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -73,6 +74,10 @@ public final class Exchange implements AutoCloseable {
 
   void endBody() {
     bodyParts.add(END);
+  }
+
+  boolean isEncrypted() {
+    return connection.pipeline().get(SslHandler.class) != null;
   }
 
   public String method() {

@@ -11,6 +11,7 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.codec.http.HttpServerExpectContinueHandler;
+import io.netty.handler.ssl.OptionalSslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -60,6 +61,7 @@ public final class HttpFront implements AutoCloseable {
   private final HttpLimits limits;
   private final Map<String, Supplier<Answer>> pages;
   private final Pages console;
+  private final @Nullable HttpSecurity security;
   private final ThreadPoolExecutor threads;
   private final ConnectionLimit connections;
   private final EventLoopGroup loop =
@@ -73,10 +75,12 @@ public final class HttpFront implements AutoCloseable {
       HttpLimits limits,
       BrokerMetrics metrics,
       Supplier<Readiness> readiness,
-      Pages console) {
+      Pages console,
+      @Nullable HttpSecurity security) {
     this.listen = listen;
     this.limits = limits;
     this.console = console;
+    this.security = security;
     this.pages =
         Map.of(
             "/",
@@ -109,11 +113,14 @@ public final class HttpFront implements AutoCloseable {
                 new ChannelInitializer<>() {
                   @Override
                   protected void initChannel(Channel connection) {
+                    if (security != null) {
+                      connection.pipeline().addLast(new OptionalSslHandler(security.tls()));
+                    }
                     connection
                         .pipeline()
                         .addLast(new HttpServerCodec(MAX_HEAD_BYTES, MAX_HEAD_BYTES, 8 * 1024))
                         .addLast(new HttpServerExpectContinueHandler())
-                        .addLast(new HttpConnection(limits, HttpFront.this::serve));
+                        .addLast(new HttpConnection(limits, HttpFront.this::admit));
                   }
                 })
             .bind(address)
@@ -148,6 +155,30 @@ public final class HttpFront implements AutoCloseable {
             size, size, 10, TimeUnit.SECONDS, waiting, new DefaultThreadFactory(name, true));
     pool.allowCoreThreadTimeOut(true);
     return pool;
+  }
+
+  private void admit(Exchange exchange) {
+    if (security == null) {
+      serve(exchange);
+      return;
+    }
+    var unused =
+        security
+            .check(exchange)
+            .thenAcceptAsync(
+                refusal ->
+                    refusal.ifPresentOrElse(
+                        answer -> refuse(exchange, answer), () -> serve(exchange)),
+                loop);
+  }
+
+  private static void refuse(Exchange exchange, Answer answer) {
+    try (exchange) {
+      exchange.responseHeaders().set("WWW-Authenticate", "Bearer");
+      send(exchange, answer);
+    } catch (IOException gone) {
+      log.atDebug().setCause(gone).log("HTTP client is gone");
+    }
   }
 
   private void serve(Exchange exchange) {

@@ -13,6 +13,7 @@ import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -185,6 +186,14 @@ public final class BrokerMetrics
         "broker.clock.skew.seconds",
         "How far this node's clock is ahead of the other nodes'; 0 while it is right",
         () -> skewMillis.getAsLong() / 1e3);
+  }
+
+  /** Adds when this node's certificate expires. Call once. */
+  public void watchCertificate(Supplier<Instant> expires) {
+    gauge(
+        "broker.certificate.expiry.timestamp.seconds",
+        "When this node's certificate expires, since 1970; far ahead without one",
+        () -> expires.get().getEpochSecond());
   }
 
   /** Adds the bytes of answers that clients have not read. Call once. */

@@ -8,12 +8,10 @@ import io.grpc.ConnectivityState;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
-import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import io.netty.channel.ChannelOption;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -24,6 +22,7 @@ import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.Outcome;
 
 /**
@@ -49,24 +48,22 @@ final class PeerConnection {
   private final Map<Integer, ForwardStream> streamByShard = new ConcurrentHashMap<>();
   private final AtomicLong lastReconnectNanos = new AtomicLong(System.nanoTime());
 
-  PeerConnection(Member peer, ClusterSecret secret, PeerConfig config, EventLoops loops) {
+  PeerConnection(Member peer, PeerCredentials credentials, PeerConfig config, EventLoops loops) {
     this.peer = peer;
     this.config = config;
     this.loops = loops;
     this.channel =
         loops
-            .connect(NettyChannelBuilder.forAddress(peer.grpc().host(), peer.grpc().port()))
-            .usePlaintext()
+            .connect(PortTls.toPeer(credentials.node(), peer.id(), peer.grpc()))
             .disableRetry()
             .maxInboundMessageSize(MAX_ANSWER_BYTES)
-            .neverIndexMetadataKey(ClusterSecret.KEY)
             .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS)
             .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
             .keepAliveTimeout(KEEP_ALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
             .build();
     this.calls =
         ClientInterceptors.intercept(
-            channel, MetadataUtils.newAttachHeadersInterceptor(secret.metadata()));
+            channel, MetadataUtils.newAttachHeadersInterceptor(credentials.metadata()));
   }
 
   /** Returns whether this connection uses the member's current address. */
@@ -104,12 +101,9 @@ final class PeerConnection {
   }
 
   /** Calls a unary method. Fails if the answer does not arrive in time. */
-  <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q question, Duration timeout) {
+  <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q question, CallOptions options) {
     CompletableFuture<A> answer = new CompletableFuture<>();
-    ClientCalls.asyncUnaryCall(
-        call(method, CallOptions.DEFAULT.withDeadlineAfter(timeout)),
-        question,
-        new Answered<>(answer));
+    ClientCalls.asyncUnaryCall(call(method, options), question, new Answered<>(answer));
     return answer;
   }
 

@@ -1,5 +1,6 @@
 package org.raftbroker.server.peer;
 
+import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
@@ -38,16 +39,16 @@ public final class PeerConnections implements Peers {
   private static final Duration AWAIT_MAP_TIMEOUT = Duration.ofSeconds(8);
 
   private final Membership membership;
-  private final ClusterSecret secret;
+  private final PeerCredentials credentials;
   private final PeerConfig config;
   private final EventLoops loops;
   private final Map<String, PeerConnection> connectionById = new ConcurrentHashMap<>();
   private volatile boolean closed;
 
   public PeerConnections(
-      Membership membership, ClusterSecret secret, PeerConfig config, EventLoops loops) {
+      Membership membership, PeerCredentials credentials, PeerConfig config, EventLoops loops) {
     this.membership = membership;
-    this.secret = secret;
+    this.credentials = credentials;
     this.config = config;
     this.loops = loops;
     membership.watch(this::onChange);
@@ -140,13 +141,18 @@ public final class PeerConnections implements Peers {
         .thenApply(ClockReading::getMillis);
   }
 
-  /** Calls a unary method. Fails if the answer does not arrive in time. */
-  public <Q, A> CompletableFuture<A> ask(
+  private <Q, A> CompletableFuture<A> ask(
       String memberId, MethodDescriptor<Q, A> method, Q question, Duration timeout) {
+    return ask(memberId, method, question, CallOptions.DEFAULT.withDeadlineAfter(timeout));
+  }
+
+  /** Calls a unary method. The options must have a deadline. */
+  public <Q, A> CompletableFuture<A> ask(
+      String memberId, MethodDescriptor<Q, A> method, Q question, CallOptions options) {
     PeerConnection connection = to(memberId);
     return connection == null
         ? CompletableFuture.failedFuture(noWayTo(memberId))
-        : connection.ask(method, question, timeout);
+        : connection.ask(method, question, options);
   }
 
   private PeerException noWayTo(String memberId) {
@@ -162,6 +168,6 @@ public final class PeerConnections implements Peers {
     return member == null
         ? null
         : connectionById.computeIfAbsent(
-            memberId, id -> new PeerConnection(member, secret, config, loops));
+            memberId, id -> new PeerConnection(member, credentials, config, loops));
   }
 }

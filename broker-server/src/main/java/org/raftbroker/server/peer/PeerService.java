@@ -30,8 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The service for other nodes. Runs on event loops and never blocks. {@link ClusterSecret} decides
- * beforehand who may call it.
+ * The service for other nodes. Runs on event loops and never blocks. Its callers are checked before
+ * they reach it.
  */
 public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);

@@ -6,8 +6,10 @@ import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.lang.management.ManagementFactory;
+import java.net.SocketAddress;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
@@ -151,6 +153,15 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     open.remove(connection);
     if (open.size() < maxConnections / 2) {
       isFull = false;
+    }
+  }
+
+  /** Tells a client to open a new connection, and closes this one after its calls. */
+  public synchronized void close(@Nullable SocketAddress client) {
+    for (Channel connection : open) {
+      if (Objects.equals(connection.remoteAddress(), client)) {
+        connection.eventLoop().execute(connection::close);
+      }
     }
   }
 

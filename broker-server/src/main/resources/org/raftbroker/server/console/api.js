@@ -1,7 +1,8 @@
 // The page's requests to its node. They carry this tab's token, if the node requires one.
 
+import {currentToken, replaceToken} from "./login.js";
+
 const BASE = new URL("../api/", new URL(".", document.baseURI));
-const TOKEN = "raftbroker-console-token";
 const TIMEOUT_MILLIS = 3000;
 // Longer, because a publish may wait for a majority, and its refusal contains the reason.
 const PUBLISH_TIMEOUT_MILLIS = 20000;
@@ -19,41 +20,12 @@ export class ApiError extends Error {
   }
 }
 
-let asking = null;
-
-/** Asks the user for the token. Opens one dialog, even if several requests need the token. */
-function askForToken(why) {
-  asking ??= new Promise((resolve) => {
-    const dialog = document.getElementById("token");
-    const text = document.getElementById("token-text");
-    document.getElementById("token-why").textContent = why;
-    text.value = "";
-    const form = document.getElementById("token-form");
-    const submit = (event) => {
-      event.preventDefault();
-      sessionStorage.setItem(TOKEN, text.value);
-      form.removeEventListener("submit", submit);
-      dialog.removeEventListener("cancel", stay);
-      dialog.close();
-      asking = null;
-      resolve();
-    };
-    const stay = (event) => event.preventDefault(); // keep the dialog open: without a token, the page can show nothing
-    form.addEventListener("submit", submit);
-    dialog.addEventListener("cancel", stay);
-    dialog.showModal();
-    text.focus();
-  });
-  return asking;
-}
-
-/** Sends a request and returns its successful response. If the node requires a token, asks the user for it and sends the request again. */
+/** Sends a request and returns its successful response. If the node requires a token, asks the user for it. */
 async function send(name, parameters, options) {
   const url = new URL(name, BASE);
   for (const [key, value] of Object.entries(parameters)) url.searchParams.set(key, value);
   for (;;) {
-    if (asking) await asking;
-    const token = sessionStorage.getItem(TOKEN);
+    const token = await currentToken();
     const headers = {...options.headers, ...(token ? {Authorization: `Bearer ${token}`} : {})};
     let response;
     try {
@@ -66,11 +38,7 @@ async function send(name, parameters, options) {
     }
     const refusal = await refusalOf(response);
     if (refusal.status !== 401) throw refusal;
-    // If the token has changed, another request has already asked for it.
-    if (sessionStorage.getItem(TOKEN) === token) {
-      sessionStorage.removeItem(TOKEN);
-      await askForToken(token ? "That was not the token of this node." : "With it, you can see the cluster's state, and read and publish messages.");
-    }
+    replaceToken(token, refusal.message);
   }
 }
 

@@ -4,6 +4,7 @@ import {get} from "./api.js";
 import {el, setText, show} from "./dom.js";
 import {clock, span} from "./format.js";
 import {History} from "./history.js";
+import {currentToken, logOut} from "./login.js";
 import {answersOf, consoleOf, stateOf} from "./members.js";
 import {Overview} from "./overview.js";
 import {Subject} from "./subject.js";
@@ -21,6 +22,7 @@ const main = byId("main");
 /** The last answer of the node, and the changes since this page was opened. */
 const state = {overview: null, lostSince: null, lastHeard: Date.now(), error: null, history: new History(), events: []};
 let page = null;
+let mayMonitor = false;
 
 // --- Requesting the node's state
 
@@ -110,7 +112,7 @@ function showFrame() {
 // --- Pages
 
 function route() {
-  const hash = location.hash.slice(1) || "/";
+  const hash = mayMonitor || location.hash.startsWith("#/subject") ? location.hash.slice(1) || "/" : "/subjects";
   const [path, query = ""] = hash.split("?");
   const parameters = new URLSearchParams(query);
   page?.close?.();
@@ -143,7 +145,7 @@ window.addEventListener("hashchange", () => {
   window.scrollTo(0, 0);
 });
 // A browser keeps a page for its Back button, with its streams.
-window.addEventListener("pagehide", () => page.close?.());
+window.addEventListener("pagehide", () => page?.close?.());
 window.addEventListener("pageshow", (event) => event.persisted && route());
 byId("skip").addEventListener("click", (event) => {
   event.preventDefault(); // the link would change the address, which selects the page
@@ -185,9 +187,30 @@ document.addEventListener("keydown", (event) => {
   else if (event.key === "3") location.hash = "#/subscriptions";
   else if (event.key === "t") nextTheme();
   else if (event.key === "/" && !(page instanceof Subjects)) location.hash = "#/subjects";
-  else if (!page.key?.(event.key)) return;
+  else if (!page?.key?.(event.key)) return;
   event.preventDefault();
 });
 
-route();
-ask();
+// --- The start
+
+/** Finds out who the user is. Without the permission to monitor, only the pages of subjects are shown. */
+async function start() {
+  let may;
+  try {
+    may = await get("may", {subjects: ">"});
+  } catch (error) {
+    main.replaceChildren(el("p", {class: "empty"}, error.message));
+    setTimeout(start, PERIOD_MILLIS);
+    return;
+  }
+  mayMonitor = may.monitor;
+  for (const link of byId("pages").children) show(link, mayMonitor || link.hash === "#/subjects");
+  byId("log-out").title = `Logged in as ${may.principal}`;
+  show(byId("log-out"), await currentToken() !== null);
+  route();
+  if (mayMonitor) ask();
+  else setText(byId("where"), may.principal);
+}
+
+byId("log-out").addEventListener("click", logOut);
+start();

@@ -14,10 +14,11 @@ export class Subject {
     this.facts = el("dl", {class: "facts"});
     this.state = el("p", {class: "hint", role: "status"});
     this.watch = new Watch(name, () => this.refreshSoon());
+    this.parts = {publish: this.publishForm(), fetch: this.fetchForm(), subscribe: this.watch.element};
     this.element = el("div", {},
       el("div", {class: "heading"}, el("h1", {class: "subject"}, name), el("a", {href: "#/subjects"}, "All subjects")),
       el("section", {class: "card", "aria-label": "About the subject"}, this.state, this.facts),
-      el("div", {class: "columns"}, el("div", {}, this.publishForm(), this.fetchForm()), this.watch.element));
+      el("div", {class: "columns"}, el("div", {}, this.parts.publish, this.parts.fetch), this.parts.subscribe));
     this.watch.start();
     this.load();
   }
@@ -27,6 +28,8 @@ export class Subject {
   async load() {
     clearTimeout(this.timer);
     try {
+      const may = await get("may", {subjects: this.name});
+      for (const [action, part] of Object.entries(this.parts)) show(part, may[action]);
       this.describe(await get("subject", {subject: this.name}));
       show(this.state, false);
       show(this.facts, true);

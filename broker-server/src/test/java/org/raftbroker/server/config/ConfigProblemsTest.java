@@ -228,11 +228,12 @@ class ConfigProblemsTest {
             """
             cluster:
               name: local
-              secret: known
+              shards: 1
               members:
                 - {id: n1, grpc: "h:1", raft: "h:2", http: "h:3"}
                 - {id: n1, grpc: "g:1", raft: "H:1", http: "g:3"}
             node: {id: n1, dataDir: data}
+            security: {insecure: true}
             """,
             "line 6: cluster.members[1].id is \"n1\"; must differ from that of cluster.members[0]",
             "line 6: cluster.members[1].raft is \"H:1\"; must differ from that of"
@@ -265,18 +266,14 @@ class ConfigProblemsTest {
                 + " [::1]:9091: \"::1:9091\" is not host:port; write an IPv6 address as"
                 + " [address]:port",
             "line 9: listen.http is \"0.0.0.0:9091\"; must differ from listen.grpc",
-            "cluster.secret: missing, and this node listens beyond the loopback interface; make one"
-                + " with \"openssl rand -hex 32\" and give it to every node"),
+            "security.certificates: missing, and this node listens beyond the loopback interface; create them with \"brokerctl certs\", or let everyone in with \"security.insecure: true\""),
         file(
-            "secret that fits no header",
-            GOOD.replace("  name:", "  secret: pass word\n  name:"),
-            "line 2: cluster.secret is not shown; must be 1 to 256 visible ASCII characters without"
-                + " spaces"),
-        file(
-            "empty secret",
-            GOOD.replace("  name:", "  secret: ''\n  name:"),
-            "line 2: cluster.secret is not shown; must be 1 to 256 visible ASCII characters without"
-                + " spaces"),
+            "issuer that anyone could impersonate",
+            GOOD
+                + "security: {certificates: tls, issuers: [{name: key, issuer: i, keys: 'http://a/k'}]}\n",
+            "line 11: security.issuers[0].keys is \"http://a/k\"; must be a file or an https URL with the issuer's JSON Web Key Set",
+            "line 11: security.issuers[0].name is \"key\"; must be a letter and up to 31 of a-z, 0-9 and -, unique, and not key, cert or node",
+            "security.issuers[0].audience: missing; without it, tokens for other services would be accepted"),
         file(
             "alias",
             GOOD.replace("name: local", "name: &x local")
@@ -389,11 +386,6 @@ class ConfigProblemsTest {
             "BROKER_CLUSTER_SHARDS",
             "0",
             "BROKER_CLUSTER_SHARDS is \"0\"; must be a whole number from 1 to 64 (default 1)"),
-        variable(
-            "BROKER_CLUSTER_SECRET",
-            "pass word",
-            "BROKER_CLUSTER_SECRET is not shown; must be 1 to 256 visible ASCII characters without"
-                + " spaces"),
         variable(
             "BROKER_NODE_ID",
             "n9",

@@ -16,6 +16,7 @@ import org.raftbroker.config.Address;
 import org.raftbroker.config.Secret;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.archive.ArchiveConfig;
+import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MembershipConfig;
 import org.raftbroker.server.membership.jgroups.JGroupsConfig;
@@ -40,8 +41,7 @@ class NodeConfigTest {
         dataDir: ./data/n1
       """;
 
-  private static final String WITH_SECRET =
-      SMALLEST.replace("  name: local\n", "  name: local\n  secret: known\n");
+  private static final String INSECURE = "security: {insecure: true}\n" + SMALLEST;
 
   @TempDir Path directory;
 
@@ -68,7 +68,7 @@ class NodeConfigTest {
     assertThat(config.listen().grpc()).isEqualTo(new Address("127.0.0.1", 9091));
     assertThat(config.listen().raft()).isEqualTo(new Address("127.0.0.1", 9191));
     assertThat(config.listen().http()).isEqualTo(new Address("127.0.0.1", 9391));
-    assertThat(config.cluster().secret().reveal()).isEqualTo("local");
+
     assertThat(config.warnings()).isEmpty();
   }
 
@@ -79,7 +79,6 @@ class NodeConfigTest {
             """
             cluster:
               name: orders-7
-              secret: 0s3cret!
               shards: 64
               members:
                 - {id: a, grpc: "a.example:1", raft: "a.example:2", http: "a.example:3"}
@@ -101,13 +100,15 @@ class NodeConfigTest {
               interval: 250ms
             cassandra: {keyspace: archive, password: hidden, username: somebody}
             postgres: {schema: catalog, password: hidden}
+            security: {certificates: tls, clientAuthorities: clients.crt}
             shutdown:
               timeout: 5m
             """,
             Map.of());
 
     assertThat(config.cluster().name()).isEqualTo("orders-7");
-    assertThat(config.cluster().secret().reveal()).isEqualTo("0s3cret!");
+    assertThat(config.security())
+        .isEqualTo(new SecurityConfig(Path.of("tls"), Path.of("clients.crt"), false, List.of()));
     assertThat(config.cluster().shards()).isEqualTo(64);
     assertThat(config.cluster().members()).extracting(Member::id).containsExactly("a", "b", "C-3");
     assertThat(config.self().grpc()).isEqualTo(new Address("::1", 1));
@@ -126,7 +127,7 @@ class NodeConfigTest {
   void aNodeThatJoinsLaterGivesItsOwnAddresses() throws IOException {
     NodeConfig config =
         load(
-            WITH_SECRET
+            INSECURE
                     .replace("9391\n", "9391\n      gossip: 127.0.0.1:9291\n")
                     .replace("  id: n1\n  data", "  id: n9\n  data")
                 + """
@@ -165,7 +166,7 @@ class NodeConfigTest {
   void everyKeyOfMembershipIsRead() throws IOException {
     NodeConfig config =
         load(
-            WITH_SECRET
+            INSECURE
                 + """
                 listen: {gossip: "0.0.0.0:9291"}
                 membership:
@@ -238,7 +239,7 @@ class NodeConfigTest {
   void variablesGoBeforeTheFile() throws IOException {
     NodeConfig config =
         load(
-            WITH_SECRET,
+            INSECURE,
             Map.of(
                 "BROKER_NODE_DATADIR", "/data",
                 "BROKER_CLUSTER_SHARDS", "7",
@@ -331,14 +332,14 @@ class NodeConfigTest {
   }
 
   @Test
-  void aSecretIsNeededBeyondTheLoopbackInterface() throws IOException {
-    String local = members("localhost", "127.0.0.2", "[::1]").replace("  secret: known\n", "");
+  void certificatesAreNeededBeyondTheLoopbackInterface() throws IOException {
+    String local = members("localhost", "127.0.0.2", "[::1]");
 
     assertThat(load(local, Map.of()).warnings()).isEmpty();
     assertThatThrownBy(() -> load(local + "listen: {grpc: \"0.0.0.0:9091\"}\n", Map.of()))
         .isInstanceOf(ConfigException.class)
-        .hasMessageContaining("cluster.secret: missing")
-        .hasMessageContaining("openssl rand -hex 32");
+        .hasMessageContaining("brokerctl certs")
+        .hasMessageContaining("security.insecure: true");
   }
 
   @Test
@@ -349,17 +350,17 @@ class NodeConfigTest {
 
     List<Setting> settings =
         NodeConfig.settings(
-            file, Map.of("BROKER_CLUSTER_SECRET", "hush-hush", "BROKER_CLUSTER_SHARDS", "5"));
+            file, Map.of("BROKER_POSTGRES_PASSWORD", "hush-hush", "BROKER_CLUSTER_SHARDS", "5"));
 
     assertThat(settings)
         .extracting(Setting::toString)
         .startsWith(
             "cluster.name = local  # line 2",
-            "cluster.secret = (not shown)  # BROKER_CLUSTER_SECRET",
             "cluster.shards = 5  # BROKER_CLUSTER_SHARDS",
             "cluster.replicas = 3  # default",
             "cluster.members[0].id = n1  # line 4")
         .contains(
+            "postgres.password = (not shown)  # BROKER_POSTGRES_PASSWORD",
             "listen.grpc = (not set)  # default",
             "store.blockCacheBytes = 64MiB  # line 12",
             "groupCommit.maxPendingBytes = 16MiB  # default")
@@ -368,16 +369,15 @@ class NodeConfigTest {
 
   @Test
   void theSecretIsNeverPrinted() throws IOException {
-    NodeConfig config = load(SMALLEST, Map.of("BROKER_CLUSTER_SECRET", "hush-hush"));
+    NodeConfig config = load(SMALLEST, Map.of("BROKER_POSTGRES_PASSWORD", "hush-hush"));
 
-    assertThat(config.cluster().secret().reveal()).isEqualTo("hush-hush");
+    assertThat(config.postgres().password().reveal()).isEqualTo("hush-hush");
     assertThat(config.toString()).contains("(not shown)").doesNotContain("hush");
   }
 
   /** Returns a configuration with one member for each host. The first member is this node. */
   private static String members(String... hosts) {
-    StringBuilder yaml =
-        new StringBuilder("cluster:\n  name: local\n  secret: known\n  members:\n");
+    StringBuilder yaml = new StringBuilder("cluster:\n  name: local\n  members:\n");
     for (int i = 0; i < hosts.length; i++) {
       yaml.append("    - {id: n").append(i);
       int port = 9090;

@@ -10,13 +10,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.raftbroker.config.Secret;
 import org.raftbroker.server.config.ConfigException;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.config.SmallestNode;
 
 final class ConsoleConfigTest {
-  private static final String TOKEN = "0123456789abcdef";
 
   @TempDir private Path directory;
 
@@ -28,25 +26,14 @@ final class ConsoleConfigTest {
   @Test
   void everyKeyIsRead() throws IOException {
     ConsoleConfig config =
-        read("http: {console: {enabled: false, token: " + TOKEN + "}}\n", Map.of());
+        read(
+            "http: {console: {enabled: false, oidc: {clientId: c, authorizationUrl: 'https://a', tokenUrl: 'https://t', scope: s}}}\n",
+            Map.of());
 
-    assertThat(config).isEqualTo(new ConsoleConfig(false, new Secret(TOKEN), 4, 8));
-  }
-
-  @Test
-  void theEnvironmentGivesTheToken() throws IOException {
-    ConsoleConfig config = read("", Map.of("BROKER_HTTP_CONSOLE_TOKEN", TOKEN));
-
-    assertThat(config.token().reveal()).isEqualTo(TOKEN);
-  }
-
-  @Test
-  void theTokenIsNotShown() throws IOException {
-    Path file = file("");
-    Map<String, String> environment = Map.of("BROKER_HTTP_CONSOLE_TOKEN", TOKEN);
-
-    assertThat(NodeConfig.load(file, environment).toString()).doesNotContain(TOKEN);
-    assertThat(NodeConfig.settings(file, environment).toString()).doesNotContain(TOKEN);
+    assertThat(config)
+        .isEqualTo(
+            new ConsoleConfig(
+                false, new ConsoleConfig.Oidc("c", "https://a", "https://t", "s"), 4, 8));
   }
 
   @ParameterizedTest
@@ -54,16 +41,13 @@ final class ConsoleConfigTest {
       delimiter = '|',
       textBlock =
           """
-          token: too-short       | http.console.token
-          token: with a space in it | http.console.token
+          oidc: {clientId: c}    | http.console.oidc.tokenUrl
           enabled: on            | http.console.enabled
           """)
   void whatCannotBeUsedIsRefused(String setting, String key) {
     assertThatThrownBy(() -> read("http: {console: {" + setting + "}}\n", Map.of()))
         .isInstanceOf(ConfigException.class)
-        .hasMessageContaining(key)
-        .hasMessageNotContaining("too-short")
-        .hasMessageNotContaining("with a space");
+        .hasMessageContaining(key);
   }
 
   private ConsoleConfig read(String sections, Map<String, String> environment) throws IOException {

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.config.Address;
-import org.raftbroker.config.Secret;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.server.grpc.TestNode;
@@ -43,7 +42,6 @@ import tools.jackson.databind.json.JsonMapper;
 @Timeout(120)
 final class ConsoleTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
-  private static final String TOKEN = "0123456789abcdef";
   private static final int WATCHERS = 3;
 
   @TempDir private Path directory;
@@ -58,7 +56,7 @@ final class ConsoleTest {
   @BeforeEach
   void start() throws IOException {
     node = TestNode.alone(directory);
-    address = open("127.0.0.1", "");
+    address = open();
   }
 
   @AfterEach
@@ -317,38 +315,6 @@ final class ConsoleTest {
   }
 
   @Test
-  void withATokenThePageIsShownAndTheRestOnlyToThoseWhoKnowIt() throws Exception {
-    address = open("127.0.0.1", TOKEN);
-
-    HttpResponse<String> without = get("/api/overview");
-    HttpResponse<String> with =
-        send(request("/api/overview").header("Authorization", "Bearer " + TOKEN).build());
-
-    assertThat(get("/console/").statusCode()).isEqualTo(200);
-    assertThat(json(without, 401).at("/reason").asString()).isEqualTo("TOKEN_REQUIRED");
-    assertThat(without.headers().firstValue("WWW-Authenticate").orElseThrow()).startsWith("Bearer");
-    assertThat(with.statusCode()).isEqualTo(200);
-    assertThat(get("/api/watch?subject=orders&fromId=1").statusCode()).isEqualTo(401);
-    assertThat(post("{\"subject\": \"orders\"}").statusCode()).isEqualTo(401);
-  }
-
-  @Test
-  void whereOthersCanReachItItSaysHowToOpenItAndProbesStayOpen() throws Exception {
-    address = new Address("127.0.0.1", open("0.0.0.0", "").port());
-
-    HttpResponse<String> page = get("/console/");
-
-    assertThat(page.statusCode()).isEqualTo(403);
-    assertThat(page.body()).contains("http.console.token");
-    assertThat(json(get("/api/overview"), 403).at("/reason").asString())
-        .isEqualTo("CONSOLE_CLOSED");
-    assertThat(get("/").statusCode()).isEqualTo(200);
-    assertThat(get("/metrics").statusCode()).isEqualTo(200);
-    assertThat(get("/healthz").statusCode()).isEqualTo(200);
-    assertThat(get("/readyz").statusCode()).isEqualTo(200);
-  }
-
-  @Test
   void aNodeThatDoesNotAnswerItsConsoleIsSaidTo() throws Exception {
     node.server.close(Duration.ZERO);
 
@@ -357,18 +323,28 @@ final class ConsoleTest {
     assertThat(refusal.at("/reason").asString()).isEqualTo("UNAVAILABLE");
   }
 
-  private Address open(String host, String token) throws IOException {
-    Address listen = new Address(host, PortBlock.onePort());
+  private Address open() throws IOException {
+    Address listen = new Address("127.0.0.1", PortBlock.onePort());
     Console console =
         new Console(
-            new ConsoleConfig(true, new Secret(token), 2, WATCHERS),
+            new ConsoleConfig(true, ConsoleConfig.Oidc.NONE, 2, WATCHERS),
             listen,
+            false,
             HttpLimits.DEFAULT.responseTimeout(),
-            new OwnNode(new Address("127.0.0.1", node.port()), 64 << 20, node.loops),
+            new OwnNode(
+                TestNode.CREDENTIALS.node(),
+                new Address("127.0.0.1", node.port()),
+                64 << 20,
+                node.loops),
             node.peers::ask);
     HttpFront front =
         new HttpFront(
-            listen, HttpLimits.DEFAULT, metrics, () -> new Readiness(true, List.of()), console);
+            listen,
+            HttpLimits.DEFAULT,
+            metrics,
+            () -> new Readiness(true, List.of()),
+            console,
+            null);
     front.start();
     opened.add(console);
     opened.add(front);

@@ -63,7 +63,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
     peers =
         new PeerConnections(
             StaticMembership.of(self(id, members), members),
-            TestNode.SECRET,
+            TestNode.CREDENTIALS,
             PeerConfig.DEFAULT,
             loops);
     followers = new PeerFeeds(placed, peers, loops);

@@ -34,7 +34,7 @@ import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.peer.PeerGrpc;
-import org.raftbroker.server.peer.ClusterSecret;
+import org.raftbroker.server.peer.PeerCredentials;
 
 /** The other services on the gRPC port, and how the server stops. */
 final class GrpcServerTest {
@@ -112,12 +112,12 @@ final class GrpcServerTest {
   }
 
   @Test
-  void peersCallsNeedTheSecretOfTheCluster() {
+  void peersCallsNeedTheNameOfTheCluster() {
     Refusal missing = Refusal.of(() -> deliverBroadcast(node.channel()));
-    assertThat(missing.code()).isEqualTo(Code.UNAUTHENTICATED);
+    assertThat(missing.code()).isEqualTo(Code.PERMISSION_DENIED);
     assertThat(missing.reason()).isEqualTo("NOT_A_PEER");
     Metadata wrong = new Metadata();
-    wrong.put(ClusterSecret.KEY, "test-secreT");
+    wrong.put(PeerCredentials.NAME, "raftbroker://other/nodes/n2");
     Refusal denied =
         Refusal.of(
             () ->
@@ -126,7 +126,6 @@ final class GrpcServerTest {
                         node.channel(), MetadataUtils.newAttachHeadersInterceptor(wrong))));
     assertThat(denied.code()).isEqualTo(Code.PERMISSION_DENIED);
     assertThat(denied.reason()).isEqualTo("NOT_A_PEER");
-    assertThat(denied.message()).doesNotContain("test-secret");
   }
 
   @Test

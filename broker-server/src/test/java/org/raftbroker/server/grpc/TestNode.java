@@ -14,7 +14,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.raftbroker.config.Address;
-import org.raftbroker.config.Secret;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.Activity;
@@ -26,6 +25,9 @@ import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.server.ReplicaOfOne;
+import org.raftbroker.server.access.Access;
+import org.raftbroker.server.access.CurrentPolicy;
+import org.raftbroker.server.access.Tokens;
 import org.raftbroker.server.cluster.ClusterService;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
@@ -34,21 +36,23 @@ import org.raftbroker.server.delivery.CursorDelivery;
 import org.raftbroker.server.delivery.DeliveryConfig;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
-import org.raftbroker.server.peer.ClusterSecret;
 import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.peer.PeerConfig;
 import org.raftbroker.server.peer.PeerConnections;
+import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerService;
+import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.tls.NodeCredentials;
 
 /**
  * The gRPC side of a node: the real server, delivery and peer connections, with real stores. Its
  * shards have no other replicas.
  */
 public final class TestNode implements AutoCloseable {
-  public static final ClusterSecret SECRET =
-      new ClusterSecret(new Secret("test-secret"), "for tests");
+  public static final PeerCredentials CREDENTIALS =
+      new PeerCredentials(new NodeCredentials("test", "n1", null), "for tests");
 
   private static final int SHARDS = 3;
 
@@ -109,7 +113,7 @@ public final class TestNode implements AutoCloseable {
     this.port = self.grpc().port();
     var membership = StaticMembership.of(self, members);
     var shards = new Shards(replicas.stream().map(around).toList());
-    this.peers = new PeerConnections(membership, SECRET, peerConfig, loops);
+    this.peers = new PeerConnections(membership, CREDENTIALS, peerConfig, loops);
     this.delivery =
         new CursorDelivery(
             shards,
@@ -122,6 +126,10 @@ public final class TestNode implements AutoCloseable {
     var broadcast = new PeerBroadcast(delivery, peers, InstantSource.system());
     this.peerService = new PeerService(applying(shards), shards.all(), shards, broadcast, loops);
     var map = new CurrentMap(ClusterMap.of(1, SHARDS, List.of()));
+    var editor = new MapEditor(map, shards.get(CurrentMap.SHARD));
+    var policy = new CurrentPolicy(editor);
+    var quotas = new Quotas(policy::get, System::nanoTime);
+    InstantSource clock = InstantSource.system();
     this.server =
         new GrpcServer(
             membership.self().grpc(),
@@ -133,6 +141,7 @@ public final class TestNode implements AutoCloseable {
                 delivery,
                 broadcast,
                 limits,
+                quotas,
                 loops,
                 requests,
                 MessageTracer.NONE),
@@ -140,13 +149,16 @@ public final class TestNode implements AutoCloseable {
                 new AdminService.Build("test", "0.0", Instant.EPOCH),
                 membership,
                 shards,
-                new ClusterAdmin(map, new MapEditor(map, shards.all().get(CurrentMap.SHARD))),
+                new ClusterAdmin(map, editor),
+                new AccessAdmin(policy, peers),
+                quotas,
                 delivery,
                 () -> true,
                 Activity::getDefaultInstance),
             peerService,
             new ClusterService(BootstrapResponse::getDefaultInstance, map),
-            SECRET,
+            CREDENTIALS,
+            new Access(false, policy, new Tokens(List.of(), clock), clock),
             requests);
     try {
       server.start();

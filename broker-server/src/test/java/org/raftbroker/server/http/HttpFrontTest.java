@@ -40,7 +40,7 @@ class HttpFrontTest {
   @BeforeEach
   void start() throws IOException {
     address = freeAddress();
-    front = new HttpFront(address, LIMITS, metrics, () -> readiness, Pages.NONE);
+    front = new HttpFront(address, LIMITS, metrics, () -> readiness, Pages.NONE, null);
     front.start();
   }
 
@@ -138,7 +138,8 @@ class HttpFrontTest {
             () -> {
               throw new IllegalStateException("expected by the test: readiness is broken");
             },
-            Pages.NONE);
+            Pages.NONE,
+            null);
     broken.start();
     try (broken) {
       HttpResponse<String> response =
@@ -239,7 +240,7 @@ class HttpFrontTest {
 
   @Test
   void aTakenAddressIsNamedWithTheKeyToChange() {
-    HttpFront second = new HttpFront(address, LIMITS, metrics, () -> readiness, Pages.NONE);
+    HttpFront second = new HttpFront(address, LIMITS, metrics, () -> readiness, Pages.NONE, null);
 
     assertThatThrownBy(second::start)
         .isInstanceOf(IOException.class)
@@ -259,7 +260,8 @@ class HttpFrontTest {
             LIMITS,
             metrics,
             () -> readiness,
-            Pages.NONE);
+            Pages.NONE,
+            null);
 
     assertThatThrownBy(elsewhere::start)
         .isInstanceOf(IOException.class)
@@ -273,7 +275,8 @@ class HttpFrontTest {
     front.close();
     front.close();
 
-    try (HttpFront next = new HttpFront(address, LIMITS, metrics, () -> readiness, Pages.NONE)) {
+    try (HttpFront next =
+        new HttpFront(address, LIMITS, metrics, () -> readiness, Pages.NONE, null)) {
       next.start();
       assertThat(get("/healthz").statusCode()).isEqualTo(200);
     }

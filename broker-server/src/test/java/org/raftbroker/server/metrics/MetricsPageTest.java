@@ -6,6 +6,7 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -41,6 +42,7 @@ class MetricsPageTest {
       metrics.watch(StaticMembership.of(ALONE, List.of()));
       metrics.watch(Path.of("."));
       metrics.watchClock(() -> 0);
+      metrics.watchCertificate(() -> Instant.MAX);
       metrics.watchUnread(() -> 0);
       metrics.watchConnections("grpc", () -> 0, () -> 0);
       metrics.onError("Publish", Status.Code.UNAVAILABLE, "NO_QUORUM");

@@ -173,7 +173,7 @@ final class PeerConnectionsTest {
     TestNode there = start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
     Membership membership = StaticMembership.of(first, List.of());
     PeerConnections peers =
-        new PeerConnections(membership, TestNode.SECRET, PeerConfig.DEFAULT, here.loops);
+        new PeerConnections(membership, TestNode.CREDENTIALS, PeerConfig.DEFAULT, here.loops);
     Member nowhere = TestNode.member("n2");
     membership.report(nowhere, Presence.UP);
     assertThatThrownBy(() -> get(peers.forward("n2", 0, List.of(submission("a")))))

@@ -1,9 +1,11 @@
 package org.raftbroker.storage.cassandra;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.config.Secret;
@@ -23,6 +25,8 @@ import org.raftbroker.config.Secret;
  *     lower, because {@code LOCAL_QUORUM} cannot be reached with more copies than nodes
  * @param consistency default {@code LOCAL_QUORUM}
  * @param credentials keys {@code username} and {@code password}; default none
+ * @param caFile a PEM file with the authorities of Cassandra's certificates. With it, connections
+ *     use TLS and verify host names; default none
  * @param requestTimeout longest wait for one response of Cassandra; always 5 s. By default,
  *     Cassandra itself gives up on a read after this time, and on a write after 2 s
  */
@@ -33,6 +37,7 @@ public record CassandraConfig(
     int replicationFactor,
     Consistency consistency,
     Credentials credentials,
+    @Nullable Path caFile,
     Duration requestTimeout) {
   public static final CassandraConfig DEFAULT =
       new CassandraConfig(
@@ -42,6 +47,7 @@ public record CassandraConfig(
           0,
           Consistency.LOCAL_QUORUM,
           Credentials.NONE,
+          null,
           Duration.ofSeconds(5));
 
   /** Cassandra accepts no longer names; these need no quotes in CQL. */
@@ -59,6 +65,7 @@ public record CassandraConfig(
         yaml.count("replicationFactor", DEFAULT.replicationFactor, 0, 9),
         consistency(yaml),
         credentials(yaml),
+        yaml.path("caFile"),
         DEFAULT.requestTimeout);
   }
 

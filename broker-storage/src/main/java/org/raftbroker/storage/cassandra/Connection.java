@@ -7,9 +7,12 @@ import com.datastax.oss.driver.api.core.config.OptionsMap;
 import com.datastax.oss.driver.api.core.config.TypedDriverOption;
 import com.datastax.oss.driver.api.core.cql.BoundStatement;
 import com.datastax.oss.driver.api.core.cql.PreparedStatement;
+import com.datastax.oss.driver.api.core.ssl.ProgrammaticSslEngineFactory;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,6 +26,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.tls.Authorities;
+import org.raftbroker.tls.Pem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -138,6 +143,19 @@ final class Connection implements AutoCloseable {
     Credentials login = config.credentials();
     if (!login.isNone()) {
       builder.withAuthCredentials(login.username(), login.password().reveal());
+    }
+    Path ca = config.caFile();
+    if (ca != null) {
+      try {
+        builder.withSslEngineFactory(
+            new ProgrammaticSslEngineFactory(
+                new Authorities(Pem.read(ca)).context(),
+                null,
+                /* requireHostnameValidation= */ true,
+                /* allowDnsReverseLookupSan= */ false));
+      } catch (IOException e) {
+        throw new ArchiveException(e.getMessage() + "; see cassandra.caFile", e);
+      }
     }
     return builder.build();
   }

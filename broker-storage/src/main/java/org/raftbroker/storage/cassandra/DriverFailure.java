@@ -16,6 +16,7 @@ import com.datastax.oss.driver.api.core.servererrors.UnavailableException;
 import com.datastax.oss.driver.api.core.servererrors.WriteTimeoutException;
 import java.util.List;
 import java.util.concurrent.CompletionException;
+import javax.net.ssl.SSLException;
 import org.raftbroker.storage.ArchiveException;
 
 /** Explains the driver's exceptions to an operator. */
@@ -39,6 +40,13 @@ record DriverFailure(CassandraConfig config) {
       return String.format(
           "did not answer %s within %s s; check that it runs and is not overloaded, and try again",
           what, config.requestTimeout().toSeconds());
+    }
+    for (Throwable inner = cause; inner != null; inner = inner.getCause()) {
+      if (inner instanceof SSLException) {
+        return "has no TLS that this node trusts ("
+            + inner.getMessage()
+            + "); see cassandra.caFile";
+      }
     }
     if (cause instanceof AuthenticationException) {
       return (config.credentials().isNone()

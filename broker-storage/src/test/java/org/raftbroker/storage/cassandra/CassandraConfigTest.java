@@ -41,6 +41,7 @@ final class CassandraConfigTest {
                 2,
                 Consistency.QUORUM,
                 new Credentials("u", new Secret("p")),
+                null,
                 Duration.ofSeconds(5)));
   }
 

@@ -6,18 +6,23 @@ import static org.raftbroker.storage.cassandra.Messages.messages;
 
 import com.datastax.oss.driver.api.core.CqlSession;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.Secret;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.testservers.NeedsCassandra;
+import org.raftbroker.tls.SelfSigned;
 
 /** An archive that cannot be used says why, so that an operator knows what to do. */
 @NeedsCassandra
@@ -40,6 +45,28 @@ final class CassandraRefusalTest {
   }
 
   @Test
+  void withTlsOnlyAServerOfTheAuthorityIsTrusted(CassandraServer server, @TempDir Path directory)
+      throws IOException {
+    Function<Path, CassandraConfig> trusting =
+        ca ->
+            new CassandraConfig(
+                server.config().contactPoints(),
+                "datacenter1",
+                "shared",
+                0,
+                Consistency.LOCAL_QUORUM,
+                CassandraServer.LOGIN,
+                ca,
+                TIMEOUT);
+    Path other =
+        Files.writeString(
+            directory.resolve("ca.crt"), SelfSigned.forLoopback().getCertificatePEM());
+
+    server.archive(trusting.apply(server.caFile())).close();
+    assertThat(awaitRefusal(trusting.apply(other))).contains("cassandra.caFile");
+  }
+
+  @Test
   void missingLoginIsSaid(CassandraServer server) {
     assertThat(awaitRefusal(server.config("refused", Credentials.NONE, TIMEOUT)))
         .contains("wants a login", "cassandra.username and cassandra.password");
@@ -56,6 +83,7 @@ final class CassandraRefusalTest {
             0,
             Consistency.LOCAL_QUORUM,
             CassandraServer.LOGIN,
+            null,
             TIMEOUT);
 
     assertThat(awaitRefusal(wrong))
@@ -102,6 +130,7 @@ final class CassandraRefusalTest {
             3,
             Consistency.LOCAL_QUORUM,
             CassandraServer.LOGIN,
+            null,
             TIMEOUT);
 
     assertThat(awaitRefusal(three))
@@ -119,6 +148,7 @@ final class CassandraRefusalTest {
             0,
             Consistency.ONE,
             Credentials.NONE,
+            null,
             TIMEOUT);
 
     assertThat(awaitRefusal(nowhere))

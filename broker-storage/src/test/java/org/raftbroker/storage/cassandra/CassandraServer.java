@@ -1,10 +1,12 @@
 package org.raftbroker.storage.cassandra;
 
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.config.DefaultDriverOption;
 import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
+import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -20,6 +22,7 @@ import org.raftbroker.config.Secret;
 import org.raftbroker.message.Subject;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
+import org.raftbroker.tls.SelfSigned;
 
 /** A real Cassandra that requires a login, and archives that use it. */
 final class CassandraServer implements AutoCloseable {
@@ -28,17 +31,31 @@ final class CassandraServer implements AutoCloseable {
   /** Long enough for a busy machine, because these tests do not check its speed. */
   private static final Duration SLOW = Duration.ofSeconds(60);
 
+  private final Path directory;
   private final TestServer server;
   private final AtomicInteger keyspaces = new AtomicInteger();
 
   CassandraServer() {
     try {
-      server =
-          TestServers.cassandraWithPasswords(
-              Files.createTempDirectory(Path.of("target"), "cassandra-"));
+      directory = Files.createTempDirectory(Path.of("target"), "cassandra-");
+      X509Bundle own = SelfSigned.forLoopback();
+      Files.writeString(
+          directory.resolve("tls.pem"), own.getPrivateKeyPEM() + own.getCertificatePEM());
+      Files.writeString(directory.resolve("ca.crt"), own.getCertificatePEM());
+      server = TestServers.cassandraWithPasswords(directory);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /**
+   * Returns the authority of the server's certificate. Skips the test if the server is a container.
+   */
+  Path caFile() {
+    assumeTrue(
+        Files.exists(directory.resolve("cassandra.yaml")),
+        "skipped: TLS needs Cassandra as a process");
+    return directory.resolve("ca.crt");
   }
 
   /** Returns a configuration with a new keyspace. */
@@ -54,6 +71,7 @@ final class CassandraServer implements AutoCloseable {
         0,
         Consistency.LOCAL_QUORUM,
         credentials,
+        null,
         requestTimeout);
   }
 

@@ -7,16 +7,21 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.testservers.NeedsPostgres;
+import org.raftbroker.tls.SelfSigned;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -28,6 +33,44 @@ final class OutageTest {
   private static final Incarnation LIFE = new Incarnation(1, 7);
 
   private final PostgresConfig config = TestPostgres.freshConfig(Duration.ofSeconds(2));
+
+  @Test
+  void withTlsOnlyAServerOfTheAuthorityIsTrusted(@TempDir Path directory) throws Exception {
+    X509Bundle own = SelfSigned.forLoopback();
+    TestPostgres.sql(
+        "COPY (SELECT WHERE false) TO PROGRAM 'umask 077; echo \"%s\" >server.key; echo \"%s\" >server.crt'"
+            .formatted(own.getPrivateKeyPEM(), own.getCertificatePEM()));
+    TestPostgres.sql("ALTER SYSTEM SET ssl = on");
+    TestPostgres.restart(() -> {});
+    Path ca = directory.resolve("ca.crt");
+    Duration patience = Duration.ofSeconds(20);
+    PostgresConfig verifying =
+        new PostgresConfig(
+            config.url() + "?sslmode=verify-full&sslrootcert=" + ca,
+            config.username(),
+            config.password(),
+            config.schema(),
+            patience,
+            patience);
+
+    try {
+      Files.writeString(ca, own.getCertificatePEM());
+      try (PostgresCatalog catalog = new PostgresCatalog(verifying, "ours", 3)) {
+        catalog.open(0, LIFE, 0);
+      }
+      Files.writeString(ca, SelfSigned.forLoopback().getCertificatePEM());
+      try (PostgresCatalog catalog =
+          new PostgresCatalog(
+              TestPostgres.config(verifying.url(), "raftbroker", "raftbroker", config.schema()),
+              "ours",
+              3)) {
+        assertThatThrownBy(() -> catalog.shard(0)).hasMessageContaining("SSL");
+      }
+    } finally {
+      TestPostgres.sql("ALTER SYSTEM RESET ssl");
+      TestPostgres.restart(() -> {});
+    }
+  }
 
   @Test
   void suspendedServerHoldsNobodyForLongerThanTheTimeouts() {

@@ -1,8 +1,14 @@
 package org.raftbroker.systemtests.cluster;
 
 import com.google.protobuf.ByteString;
+import io.grpc.ChannelCredentials;
+import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.TlsChannelCredentials;
 import io.grpc.netty.NettyChannelBuilder;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.proto.BrokerGrpc;
@@ -45,9 +51,21 @@ public final class NodeClient implements AutoCloseable {
   }
 
   private static NettyChannelBuilder builder(NodePlace place) {
-    return NettyChannelBuilder.forAddress(place.clientHost(), place.grpcPort())
-        .usePlaintext()
+    ChannelCredentials credentials =
+        place.certificates().map(NodeClient::asNode).orElse(InsecureChannelCredentials.create());
+    return NettyChannelBuilder.forAddress(place.clientHost(), place.grpcPort(), credentials)
         .maxInboundMessageSize(MAX_INBOUND_BYTES);
+  }
+
+  private static ChannelCredentials asNode(Path files) {
+    try {
+      return TlsChannelCredentials.newBuilder()
+          .trustManager(files.resolve("ca.crt").toFile())
+          .keyManager(files.resolve("tls.crt").toFile(), files.resolve("tls.key").toFile())
+          .build();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   public String node() {

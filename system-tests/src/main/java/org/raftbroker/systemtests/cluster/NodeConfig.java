@@ -22,7 +22,6 @@ final class NodeConfig {
         new StringBuilder()
             .append("cluster:\n")
             .append("  name: systemtests\n")
-            .append("  secret: for-system-tests-only\n")
             .append("  shards: ")
             .append(shards)
             .append("\n  members:\n");
@@ -40,7 +39,7 @@ final class NodeConfig {
       appendAddresses(yaml, "  ", place.host(), place);
     }
     if (!place.host().equals(place.clientHost())) {
-      yaml.append("listen:\n");
+      yaml.append("security: {insecure: true}\nlisten:\n");
       appendAddresses(yaml, "  ", "0.0.0.0", place);
     }
     yaml.append(settings);

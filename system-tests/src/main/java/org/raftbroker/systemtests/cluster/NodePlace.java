@@ -1,7 +1,9 @@
 package org.raftbroker.systemtests.cluster;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import org.raftbroker.localservers.PortBlock;
 
 /**
@@ -28,10 +30,7 @@ public record NodePlace(
     commandPrefix = List.copyOf(commandPrefix);
   }
 
-  /**
-   * The first ports are three others for each of seven nodes. Each node has a second gossip port,
-   * 10 above the first.
-   */
+  /** The first ports are three others for each of seven nodes. */
   private static final int FIRST_GOSSIP_PORT = 21;
 
   /** Returns the place of node {@code n} on the loopback interface. */
@@ -49,9 +48,12 @@ public record NodePlace(
         List.of());
   }
 
-  /** Returns the port on which nodes detect each other's failure. */
-  public int failurePort() {
-    return gossipPort + 10;
+  /**
+   * Returns the node's certificates, if {@code brokerctl certs} has written them beside its data.
+   */
+  public Optional<Path> certificates() {
+    return Optional.of(dataDirectory.resolveSibling("certs/nodes/" + id))
+        .filter(Files::isDirectory);
   }
 
   public NodePlace withDataDirectory(Path other) {

@@ -142,7 +142,6 @@ public final class Traffic {
       kinds.put(place.grpcPort(), Kind.PEER);
       kinds.put(place.raftPort(), Kind.RAFT);
       kinds.put(place.gossipPort(), Kind.GOSSIP);
-      kinds.put(place.failurePort(), Kind.GOSSIP);
     }
     return kinds;
   }

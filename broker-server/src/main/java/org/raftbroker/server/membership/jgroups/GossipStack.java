@@ -8,7 +8,6 @@ import java.util.function.Supplier;
 import org.jgroups.JChannel;
 import org.jgroups.View;
 import org.jgroups.protocols.FD_ALL3;
-import org.jgroups.protocols.FD_SOCK2;
 import org.jgroups.protocols.MERGE3;
 import org.jgroups.protocols.TCP;
 import org.jgroups.protocols.UNICAST3;
@@ -18,7 +17,7 @@ import org.jgroups.protocols.pbcast.NAKACK2;
 import org.jgroups.protocols.pbcast.STABLE;
 import org.jgroups.stack.Protocol;
 import org.raftbroker.config.Address;
-import org.raftbroker.raft.rpc.ClusterKey;
+import org.raftbroker.tls.NodeCredentials;
 
 /** The JGroups protocols of this node, from the transport upwards, and their settings. */
 final class GossipStack {
@@ -27,12 +26,6 @@ final class GossipStack {
 
   /** How long a starting node waits for an answer of the others. */
   private static final long JOIN_TIMEOUT_MILLIS = 1_000;
-
-  /**
-   * Members detect dead processes by connections to a second port, this far above the gossip port.
-   * Ten leaves room for several nodes on one machine with consecutive gossip ports.
-   */
-  static final int FAILURE_PORT_OFFSET = 10;
 
   /** After these attempts it forms its own cluster, which MERGE3 later merges with the others. */
   private static final int JOIN_ATTEMPTS = 3;
@@ -62,7 +55,7 @@ final class GossipStack {
   static List<Protocol> of(
       Address advertised,
       Address bind,
-      ClusterKey key,
+      NodeCredentials credentials,
       JGroupsConfig config,
       Supplier<List<Address>> moreContacts)
       throws IOException {
@@ -74,28 +67,19 @@ final class GossipStack {
     tcp.setBundlerType("no-bundler");
     tcp.threadNamingPattern("c");
     tcp.getThreadPool().setMinThreads(0).setMaxThreads(MAX_THREADS);
-    tcp.setSocketFactory(new ProvenSockets(key));
-    FD_SOCK2 sockets =
-        new SealedSockets(key)
-            .setBindAddress(bindHost)
-            .setOffset(FAILURE_PORT_OFFSET)
-            .setPortRange(0);
+    tcp.setSocketFactory(new ProvenSockets(credentials));
+    // A process that dies closes its connections, so it is suspected at once.
+    tcp.enableSuspectEvents(true);
     if (!advertised.equals(bind)) {
-      InetAddress advertisedHost = lookUp(advertised);
-      tcp.setExternalAddr(advertisedHost).setExternalPort(advertised.port());
-      sockets
-          .setExternalAddress(advertisedHost)
-          .setExternalPort(advertised.port() + FAILURE_PORT_OFFSET);
+      tcp.setExternalAddr(lookUp(advertised)).setExternalPort(advertised.port());
     }
     long timeout = config.failureTimeout().toMillis();
     return List.of(
         tcp,
-        new Seal(key),
         new ContactPing(config.contacts(), moreContacts),
         new MERGE3()
             .setMinInterval(MERGE_MIN_INTERVAL_MILLIS)
             .setMaxInterval(MERGE_MAX_INTERVAL_MILLIS),
-        sockets,
         new FD_ALL3().setTimeout(timeout).setInterval(timeout / HEARTBEATS),
         new VERIFY_SUSPECT2().setTimeout(VERIFY_TIMEOUT_MILLIS),
         new NAKACK2().useMcastXmit(false),

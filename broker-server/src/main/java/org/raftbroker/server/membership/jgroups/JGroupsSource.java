@@ -18,11 +18,11 @@ import org.jgroups.Receiver;
 import org.jgroups.View;
 import org.jgroups.util.ExtendedUUID;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,8 +41,8 @@ public final class JGroupsSource implements MemberSource {
   private final Member self;
   private final org.raftbroker.config.Address advertised;
   private final org.raftbroker.config.Address bind;
-  private final String cluster;
-  private final ClusterKey key;
+
+  private final NodeCredentials credentials;
   private final JGroupsConfig config;
   private final Supplier<List<org.raftbroker.config.Address>> moreContacts;
 
@@ -63,14 +63,13 @@ public final class JGroupsSource implements MemberSource {
   private final Set<Address> deaf = new HashSet<>();
 
   /**
-   * Creates the source of a member with a gossip address. Only nodes with the same cluster name and
-   * key see each other. Further contacts are read for each search, which must not block.
+   * Creates the source of a member with a gossip address. Only nodes of the same cluster see each
+   * other. Further contacts are read for each search, which must not block.
    */
   public JGroupsSource(
       Member self,
       org.raftbroker.config.Address bind,
-      String cluster,
-      ClusterKey key,
+      NodeCredentials credentials,
       JGroupsConfig config,
       Supplier<List<org.raftbroker.config.Address>> moreContacts) {
     if (self.gossip() == null) {
@@ -79,8 +78,8 @@ public final class JGroupsSource implements MemberSource {
     this.self = self;
     this.advertised = self.gossip();
     this.bind = bind;
-    this.cluster = cluster;
-    this.key = key;
+
+    this.credentials = credentials;
     this.config = config;
     this.moreContacts = moreContacts;
   }
@@ -89,15 +88,15 @@ public final class JGroupsSource implements MemberSource {
   public void start(Membership membership) throws IOException {
     ExtendedUUID.setPrintFunction(GossipAddress::show);
     GossipAddress own = new GossipAddress(self, System.currentTimeMillis());
-    var stack = GossipStack.of(advertised, bind, key, config, moreContacts);
+    var stack = GossipStack.of(advertised, bind, credentials, config, moreContacts);
     try {
       JChannel opened = new JChannel(stack).name(self.id());
       opened.addAddressGenerator(own::toAddress);
       opened.setReceiver(new Listener(opened, membership));
-      // The diagnostics would answer anyone, on their own multicast socket and without a secret.
+      // The diagnostics would answer anyone, on their own multicast socket.
       opened.stack().getTransport().getDiagnosticsHandler().setEnabled(false);
       channel = opened;
-      opened.connect(cluster);
+      opened.connect(credentials.cluster());
       var unused =
           opened
               .stack()
@@ -111,9 +110,9 @@ public final class JGroupsSource implements MemberSource {
     } catch (Exception e) { // whatever JGroups throws
       throw new IOException(
           String.format(
-              "gossip cannot listen on %s and on port %s (%s); stop what uses the address, or"
+              "gossip cannot listen on %s (%s); stop what uses the address, or"
                   + " change gossip of this member or listen.gossip",
-              bind, bind.port() + GossipStack.FAILURE_PORT_OFFSET, cause(e)),
+              bind, cause(e)),
           e);
     }
   }

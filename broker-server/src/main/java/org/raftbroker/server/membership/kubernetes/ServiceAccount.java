@@ -1,17 +1,12 @@
 package org.raftbroker.server.membership.kubernetes;
 
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
-import java.util.Collection;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
+import org.raftbroker.config.Secret;
+import org.raftbroker.tls.Authorities;
+import org.raftbroker.tls.Pem;
 
 /** The files with which a pod and the API server authenticate each other. Read again each time. */
 record ServiceAccount(Path directory) {
@@ -34,31 +29,7 @@ record ServiceAccount(Path directory) {
 
   /** Returns a context that only trusts certificates signed by one of {@code ca}. */
   SSLContext trust(String ca) throws IOException {
-    Path file = directory.resolve("ca.crt");
-    try {
-      Collection<? extends Certificate> certificates =
-          CertificateFactory.getInstance("X.509")
-              .generateCertificates(
-                  new ByteArrayInputStream(ca.getBytes(StandardCharsets.US_ASCII)));
-      if (certificates.isEmpty()) {
-        throw new IOException(what(file) + " contains no certificate");
-      }
-      KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
-      store.load(null, null);
-      int number = 0;
-      for (Certificate certificate : certificates) {
-        store.setCertificateEntry("ca-" + number++, certificate);
-      }
-      TrustManagerFactory trust =
-          TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-      trust.init(store);
-      SSLContext context = SSLContext.getInstance("TLS");
-      context.init(null, trust.getTrustManagers(), null);
-      return context;
-    } catch (GeneralSecurityException e) {
-      throw new IOException(
-          what(file) + " is not a list of PEM certificates: " + e.getMessage(), e);
-    }
+    return new Authorities(new Pem(directory.resolve("ca.crt"), new Secret(ca))).context();
   }
 
   private static String text(Path file) throws IOException {

@@ -14,16 +14,15 @@ import java.util.Objects;
 import org.jgroups.JChannel;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.server.membership.Fleet;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.tls.NodeCredentials;
 
 /** Members that gossip on this machine. The first started member is the contact for all. */
 final class GossipFleet implements Fleet {
   static final String CLUSTER = "fleet";
-  static final String SECRET = "for-tests-only";
 
   private final PortBlock ports = PortBlock.reserve();
   private final IdentityHashMap<Membership, JGroupsSource> started = new IdentityHashMap<>();
@@ -33,13 +32,8 @@ final class GossipFleet implements Fleet {
 
   @Override
   public Member member(String id) {
-    // Each member's second port, for failure detection, is FAILURE_PORT_OFFSET above the first.
     made++;
     int port = ports.port(made);
-    if (made == GossipStack.FAILURE_PORT_OFFSET) {
-      throw new IllegalStateException(
-          "no more than " + GossipStack.FAILURE_PORT_OFFSET + " members");
-    }
     return new Member(
         id,
         new Address("127.0.0.1", port + 20_000),
@@ -54,7 +48,7 @@ final class GossipFleet implements Fleet {
     if (contacts.isEmpty()) {
       contacts.add(Objects.requireNonNull(member.gossip()));
     }
-    return start(member, CLUSTER, SECRET);
+    return start(member, CLUSTER);
   }
 
   /** Uses a member as the contact before it is started. */
@@ -69,12 +63,12 @@ final class GossipFleet implements Fleet {
       contacts.add(gossip);
     }
     Address everywhere = new Address("0.0.0.0", gossip.port());
-    return start(member, source(member, everywhere, contacts, CLUSTER, SECRET));
+    return start(member, source(member, everywhere, contacts, CLUSTER));
   }
 
-  Membership start(Member member, String cluster, String secret) throws IOException {
+  Membership start(Member member, String cluster) throws IOException {
     Address gossip = Objects.requireNonNull(member.gossip());
-    return start(member, source(member, gossip, contacts, cluster, secret));
+    return start(member, source(member, gossip, contacts, cluster));
   }
 
   private Membership start(Member member, JGroupsSource source) throws IOException {
@@ -94,13 +88,11 @@ final class GossipFleet implements Fleet {
         member, List.of(), Presence.UNSEEN, InstantSource.system(), List.of(source));
   }
 
-  static JGroupsSource source(
-      Member member, Address bind, List<Address> contacts, String cluster, String secret) {
+  static JGroupsSource source(Member member, Address bind, List<Address> contacts, String cluster) {
     return new JGroupsSource(
         member,
         bind,
-        cluster,
-        new ClusterKey(cluster, secret),
+        new NodeCredentials(cluster, member.id(), null),
         new JGroupsConfig(contacts, Duration.ofSeconds(3)),
         List::of);
   }

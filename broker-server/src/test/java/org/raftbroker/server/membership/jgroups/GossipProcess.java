@@ -24,11 +24,7 @@ final class GossipProcess {
             args[5]);
     JGroupsSource source =
         GossipFleet.source(
-            member,
-            Address.parse(args[4]),
-            List.of(Address.parse(args[6])),
-            GossipFleet.CLUSTER,
-            GossipFleet.SECRET);
+            member, Address.parse(args[4]), List.of(Address.parse(args[6])), GossipFleet.CLUSTER);
     GossipFleet.membership(member, source).start();
     System.out.println(STARTED);
     while (System.in.read() >= 0) {

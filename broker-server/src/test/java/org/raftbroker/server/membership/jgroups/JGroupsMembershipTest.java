@@ -9,8 +9,6 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import org.awaitility.Awaitility;
 import org.jgroups.JChannel;
 import org.jgroups.protocols.DISCARD;
 import org.jgroups.protocols.TP;
@@ -36,30 +34,9 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void aNodeWithAnotherSecretGetsNowhere() throws Exception {
-    Member two = gossip().member("n2");
-    Membership one = gossip().start(gossip().member("n1"));
-    Membership stranger =
-        gossip().start(gossip().member("stranger"), GossipFleet.CLUSTER, "another-secret");
-    Membership second = gossip().start(two);
-    awaitUp(one, two);
-
-    // Long enough for the parts of one cluster to merge.
-    Awaitility.await()
-        .during(6, TimeUnit.SECONDS)
-        .atMost(BOUND)
-        .untilAsserted(
-            () -> {
-              assertThat(ids(one)).containsExactly("n1", "n2");
-              assertThat(ids(second)).containsExactly("n1", "n2");
-              assertThat(ids(stranger)).containsExactly("stranger");
-            });
-  }
-
-  @Test
   void aClusterOfAnotherNameIsAnother() throws Exception {
     Membership one = gossip().start(gossip().member("n1"));
-    Membership other = gossip().start(gossip().member("n2"), "another", GossipFleet.SECRET);
+    Membership other = gossip().start(gossip().member("n2"), "another");
     Member three = gossip().member("n3");
     gossip().start(three);
 
@@ -139,18 +116,15 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
 
   @Test
   void aPortThatIsTakenIsNamed() throws Exception {
-    for (int offset : List.of(0, GossipStack.FAILURE_PORT_OFFSET)) {
-      Member member = gossip().member("n1");
-      int port = Objects.requireNonNull(member.gossip()).port();
-      try (ServerSocket taken = new ServerSocket()) {
-        taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port + offset));
+    Member member = gossip().member("n1");
+    int port = Objects.requireNonNull(member.gossip()).port();
+    try (ServerSocket taken = new ServerSocket()) {
+      taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
 
-        assertThatThrownBy(() -> gossip().start(member))
-            .isInstanceOf(IOException.class)
-            .hasMessageStartingWith("gossip cannot listen on 127.0.0.1:" + port)
-            .hasMessageContaining("and on port " + (port + GossipStack.FAILURE_PORT_OFFSET))
-            .hasMessageContaining("listen.gossip");
-      }
+      assertThatThrownBy(() -> gossip().start(member))
+          .isInstanceOf(IOException.class)
+          .hasMessageStartingWith("gossip cannot listen on 127.0.0.1:" + port)
+          .hasMessageContaining("listen.gossip");
     }
   }
 

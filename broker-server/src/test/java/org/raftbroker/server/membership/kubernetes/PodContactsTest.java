@@ -11,12 +11,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
-import org.raftbroker.raft.rpc.ClusterKey;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.jgroups.JGroupsConfig;
 import org.raftbroker.server.membership.jgroups.JGroupsSource;
+import org.raftbroker.tls.NodeCredentials;
 
 /** Real gossip whose only contacts are the pods. */
 class PodContactsTest {
@@ -69,8 +69,7 @@ class PodContactsTest {
         new JGroupsSource(
             self,
             gossip,
-            "pods",
-            new ClusterKey("pods", "secret"),
+            new NodeCredentials("pods", "pod", null),
             new JGroupsConfig(List.of(), Duration.ofSeconds(3)),
             () -> pods.contacts(gossip.port()));
     return new Membership(

@@ -1,0 +1,60 @@
+package org.raftbroker.cli;
+
+import java.util.concurrent.Callable;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.CheckAccessRequest;
+import org.raftbroker.proto.admin.CheckAccessResponse;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** Asks for a permission without using it. */
+@Command(
+    name = "can-i",
+    description = "Prints whether an action is allowed: yes, or no with exit code 1.")
+final class CanICommand implements Callable<Integer> {
+  @ParentCommand Brokerctl parent;
+
+  @Parameters(
+      index = "0",
+      paramLabel = "ACTION",
+      converter = PermissionsCommand.Actions.class,
+      completionCandidates = PermissionsCommand.Actions.class,
+      description = "One of ${COMPLETION-CANDIDATES}.")
+  Action action;
+
+  @Parameters(
+      index = "1",
+      paramLabel = "PATTERN",
+      description = "A subject, or a pattern such as 'orders.>'.")
+  String subjects;
+
+  @Option(
+      names = "--as",
+      paramLabel = "PRINCIPAL",
+      defaultValue = "",
+      description = "Ask for another principal; only for administrators.")
+  String principal;
+
+  @Override
+  public Integer call() throws InterruptedException {
+    CheckAccessResponse answer =
+        parent
+            .servers()
+            .ask(
+                AdminGrpc.getCheckAccessMethod(),
+                CheckAccessRequest.newBuilder()
+                    .setAction(action)
+                    .setSubjects(subjects)
+                    .setPrincipal(principal)
+                    .build());
+    if (!answer.getAllowed()) {
+      parent.terminal.note(
+          "checked the permissions of " + String.join(", ", answer.getPrincipalsList()));
+    }
+    parent.print(answer.getAllowed() ? "yes" : "no", Json.fields(answer));
+    return answer.getAllowed() ? ExitCode.OK : ExitCode.REFUSED;
+  }
+}

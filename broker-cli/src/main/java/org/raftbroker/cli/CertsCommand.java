@@ -1,0 +1,139 @@
+package org.raftbroker.cli;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.bouncycastle.asn1.x509.GeneralName;
+import org.bouncycastle.asn1.x509.KeyPurposeId;
+import org.bouncycastle.util.IPAddress;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** Creates and renews certificates. Needs no running node. */
+@Command(
+    name = "certs",
+    description = {
+      "Creates certificates for nodes, clients and proxies, and the two authorities that sign them.",
+      "Run it again with the same directory to add or renew some. Nodes use new files within a second."
+    })
+final class CertsCommand implements Runnable {
+  @ParentCommand Brokerctl parent;
+
+  @Parameters(paramLabel = "DIR", description = "Where to write. Keep DIR/authorities secret.")
+  Path directory;
+
+  @Option(
+      names = "--cluster",
+      required = true,
+      paramLabel = "NAME",
+      description = "The cluster.name of the nodes.")
+  String cluster;
+
+  @Option(
+      names = "--node",
+      paramLabel = "ID[=HOST,...]",
+      description =
+          "A node, and the names or addresses at which clients reach it besides localhost.")
+  List<String> nodes = new ArrayList<>();
+
+  @Option(
+      names = "--client",
+      paramLabel = "NAME",
+      description = "A client; its principal is cert:NAME.")
+  List<String> clients = new ArrayList<>();
+
+  @Option(
+      names = "--proxy",
+      paramLabel = "NAME[=HOST,...]",
+      description = "A proxy, such as Envoy, which may pass on its clients' certificates.")
+  List<String> proxies = new ArrayList<>();
+
+  @Option(
+      names = "--valid",
+      paramLabel = "DURATION",
+      defaultValue = "365d",
+      description = "How long the certificates are valid. Default: 365d.")
+  Duration valid;
+
+  @Override
+  public void run() {
+    String server = "[A-Za-z0-9-]{1,64}(=[A-Za-z0-9*.:-]+(,[A-Za-z0-9*.:-]+)*)?";
+    require("--cluster", List.of(cluster), "[a-z0-9-]{1,64}", "orders");
+    require("--node", nodes, server, "n1=n1.example.org,10.0.0.1");
+    require("--proxy", proxies, server, "envoy=broker.example.org");
+    require("--client", clients, "[A-Za-z0-9-]{1,64}", "billing");
+    if (nodes.isEmpty() && clients.isEmpty() && proxies.isEmpty()) {
+      throw Failure.usage("give at least one --node, --client or --proxy");
+    }
+    if (valid.isZero() || valid.toDays() > 3650) {
+      throw Failure.usage("--valid must be from 1s to 3650d");
+    }
+    try {
+      write();
+    } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
+      throw Failure.usage(
+          "cannot create certificates in %s (%s); it must be writable, and its authorities complete"
+              .formatted(directory, e.getMessage()));
+    }
+  }
+
+  private static void require(String option, List<String> values, String form, String example) {
+    for (String value : values) {
+      if (!value.matches(form)) {
+        throw Failure.usage(
+            "%s '%s' must consist of letters, digits and '-', as in %s"
+                .formatted(option, value, example));
+      }
+    }
+  }
+
+  private void write() throws IOException, GeneralSecurityException {
+    Authority ofNodes = Authority.open(directory.resolve("authorities"), "nodes");
+    Authority ofClients = Authority.open(directory.resolve("authorities"), "clients");
+    ofNodes.copyTo(directory.resolve("ca.crt"));
+    for (String node : nodes) {
+      writeServer("nodes/" + node, ofNodes, ofClients);
+    }
+    for (String proxy : proxies) {
+      writeServer("proxies/" + proxy, ofNodes, ofClients);
+    }
+    for (String client : clients) {
+      Path own = directory.resolve("clients").resolve(client);
+      ofNodes.copyTo(own.resolve("ca.crt"));
+      ofClients.issue(
+          own,
+          List.of(new GeneralName(GeneralName.dNSName, client)),
+          valid,
+          KeyPurposeId.id_kp_clientAuth);
+      report(own);
+    }
+  }
+
+  private void writeServer(String nameAndHosts, Authority ofNodes, Authority ofClients)
+      throws IOException, GeneralSecurityException {
+    List<String> parts = List.of((nameAndHosts + ",localhost,127.0.0.1,::1").split("[=,]", -1));
+    List<GeneralName> names = new ArrayList<>();
+    names.add(
+        new GeneralName(
+            GeneralName.uniformResourceIdentifier, "raftbroker://" + cluster + "/" + parts.get(0)));
+    for (String host : parts.subList(1, parts.size())) {
+      names.add(
+          new GeneralName(
+              IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host));
+    }
+    Path own = directory.resolve(parts.get(0));
+    ofNodes.copyTo(own.resolve("ca.crt"));
+    ofClients.copyTo(own.resolve("clients.crt"));
+    ofNodes.issue(own, names, valid, KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth);
+    report(own);
+  }
+
+  private void report(Path written) {
+    parent.print(written.toString(), Json.object("directory", written.toString()));
+  }
+}

@@ -1,0 +1,71 @@
+package org.raftbroker.cli;
+
+import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
+import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.List;
+import org.raftbroker.proto.admin.ApiKey;
+import org.raftbroker.proto.admin.ChangeAccessRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Manages API keys. */
+@Command(name = "keys", description = "Creates, lists and revokes API keys.")
+final class KeysCommand extends PolicyCommand {
+  private static final int KEY_BYTES = 32;
+
+  @Command(
+      description = {
+        "Creates a key and prints it, this one time. The cluster stores only its hash.",
+        "It has no permissions yet; see 'permissions grant'."
+      })
+  void create(
+      @Parameters(paramLabel = "NAME", description = "Its principal is key:NAME.") String name,
+      @Option(
+              names = "--valid",
+              paramLabel = "DURATION",
+              defaultValue = "0",
+              description = "How long the key is valid. Default: until it is revoked.")
+          Duration valid)
+      throws InterruptedException {
+    byte[] random = new byte[KEY_BYTES];
+    new SecureRandom().nextBytes(random);
+    String key = "rbk_" + Base64.getUrlEncoder().withoutPadding().encodeToString(random);
+    put(
+        ChangeAccessRequest.newBuilder()
+            .setCreateKey(
+                ApiKey.newBuilder()
+                    .setName(name)
+                    .setSha256(
+                        ByteString.copyFrom(
+                            Hashing.sha256().hashString(key, StandardCharsets.US_ASCII).asBytes()))
+                    .setExpiresAtMillis(
+                        valid.isZero() ? 0 : Instant.now().plus(valid).toEpochMilli())));
+    parent.print(key, Json.object("principal", "key:" + name, "key", key));
+  }
+
+  @Command(description = "Lists the names of the keys.")
+  void list() throws InterruptedException {
+    print(
+        policy().getKeysList(),
+        "NAME,EXPIRES",
+        key ->
+            List.of(
+                key.getName(),
+                key.getExpiresAtMillis() == 0
+                    ? "never"
+                    : Instant.ofEpochMilli(key.getExpiresAtMillis())),
+        key -> Json.object("name", key.getName(), "expiresAtMillis", key.getExpiresAtMillis()));
+  }
+
+  @Command(description = "Revokes a key, removes its permissions and ends its streams.")
+  void revoke(@Parameters(paramLabel = "NAME", description = "The name of the key.") String name)
+      throws InterruptedException {
+    remove(ChangeAccessRequest.newBuilder().setRevokeKey(name));
+  }
+}

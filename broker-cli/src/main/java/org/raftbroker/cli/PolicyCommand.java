@@ -1,0 +1,59 @@
+package org.raftbroker.cli;
+
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import org.raftbroker.client.Repeatable;
+import org.raftbroker.proto.admin.AccessPolicy;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.ChangeAccessRequest;
+import org.raftbroker.proto.admin.DescribeAccessRequest;
+import picocli.CommandLine.ParentCommand;
+
+/** What the commands for keys, permissions and tenants have in common. */
+abstract class PolicyCommand {
+  @ParentCommand Brokerctl parent;
+
+  final AccessPolicy policy() throws InterruptedException {
+    return parent
+        .servers()
+        .ask(AdminGrpc.getDescribeAccessMethod(), DescribeAccessRequest.getDefaultInstance());
+  }
+
+  /** Adds or changes something, which is safe to repeat. */
+  final void put(ChangeAccessRequest.Builder change) throws InterruptedException {
+    change(change, Repeatable.ALWAYS);
+  }
+
+  /** Removes something. A repetition would report that it does not exist. */
+  final void remove(ChangeAccessRequest.Builder change) throws InterruptedException {
+    change(change, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
+  }
+
+  private void change(ChangeAccessRequest.Builder change, Repeatable repeatable)
+      throws InterruptedException {
+    List<String> behind =
+        parent
+            .servers()
+            .change(AdminGrpc.getChangeAccessMethod(), change.build(), repeatable)
+            .getUnconfirmedMembersList();
+    if (!behind.isEmpty()) {
+      parent.terminal.note(
+          "warning: not confirmed by "
+              + String.join(", ", behind)
+              + "; a node applies the change when it reaches the others");
+    }
+  }
+
+  /** Prints a table, or one line of JSON for each item. */
+  final <T> void print(
+      List<T> items,
+      String titles,
+      Function<T, List<?>> cells,
+      Function<T, Map<String, Object>> json) {
+    TextTable table = new TextTable(titles);
+    items.forEach(item -> table.row(cells.apply(item).toArray()));
+    (parent.json() ? items.stream().map(json).map(Json::line).toList() : table.take())
+        .forEach(parent.terminal::line);
+  }
+}

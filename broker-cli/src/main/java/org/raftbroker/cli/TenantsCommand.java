@@ -1,0 +1,87 @@
+package org.raftbroker.cli;
+
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.admin.ChangeAccessRequest;
+import org.raftbroker.proto.admin.Tenant;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Manages tenants. */
+@Command(name = "tenants", description = "Manages tenants: sets of subjects with quotas.")
+final class TenantsCommand extends PolicyCommand {
+  @Command(
+      description = {
+        "Creates or changes a tenant.",
+        "Quotas that are not given do not change; 0 removes one."
+      })
+  void set(
+      @Parameters(paramLabel = "NAME", description = "The name of the tenant.") String name,
+      @Option(
+              names = "--subjects",
+              paramLabel = "PATTERN",
+              description = "Its subjects, such as 'acme.>'. May be repeated.")
+          @Nullable List<String> subjects,
+      @Option(
+              names = "--messages-per-second",
+              paramLabel = "N",
+              description = "Messages that each node accepts in a second.")
+          Optional<Long> messages,
+      @Option(
+              names = "--bytes-per-second",
+              paramLabel = "SIZE",
+              converter = SizeConverter.class,
+              description = "Bytes that each node accepts in a second.")
+          Optional<Long> bytes,
+      @Option(
+              names = "--max-stored",
+              paramLabel = "SIZE",
+              converter = SizeConverter.class,
+              description = "Size of all its messages on the nodes, without their copies.")
+          Optional<Long> stored,
+      @Option(
+              names = "--max-subjects",
+              paramLabel = "N",
+              description = "Number of subjects, up to 100,000.")
+          Optional<Long> maxSubjects,
+      @Option(
+              names = "--max-subscriptions",
+              paramLabel = "N",
+              description = "Subscriptions at each node.")
+          Optional<Long> subscriptions)
+      throws InterruptedException {
+    Tenant.Builder tenant =
+        Tenant.newBuilder().setName(name).addAllSubjects(subjects == null ? List.of() : subjects);
+    messages.ifPresent(tenant::setMessagesPerSecond);
+    bytes.ifPresent(tenant::setBytesPerSecond);
+    stored.ifPresent(tenant::setMaxStoredBytes);
+    maxSubjects.ifPresent(tenant::setMaxSubjects);
+    subscriptions.ifPresent(tenant::setMaxSubscriptions);
+    put(ChangeAccessRequest.newBuilder().setSetTenant(tenant));
+  }
+
+  @Command(description = "Lists the tenants and their quotas; 0 means no limit.")
+  void list() throws InterruptedException {
+    print(
+        policy().getTenantsList(),
+        "NAME,PATTERNS,MESSAGES/S,BYTES/S,STORED BYTES,SUBJECTS,SUBSCRIPTIONS",
+        each ->
+            List.of(
+                each.getName(),
+                String.join(" ", each.getSubjectsList()),
+                each.getMessagesPerSecond(),
+                each.getBytesPerSecond(),
+                each.getMaxStoredBytes(),
+                each.getMaxSubjects(),
+                each.getMaxSubscriptions()),
+        Json::fields);
+  }
+
+  @Command(description = "Deletes a tenant. Its subjects stay, without quotas.")
+  void delete(@Parameters(paramLabel = "NAME", description = "The name of the tenant.") String name)
+      throws InterruptedException {
+    remove(ChangeAccessRequest.newBuilder().setDeleteTenant(name));
+  }
+}

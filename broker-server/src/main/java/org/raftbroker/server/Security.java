@@ -1,0 +1,127 @@
+package org.raftbroker.server;
+
+import java.io.IOException;
+import java.time.InstantSource;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.server.access.Access;
+import org.raftbroker.server.access.CurrentPolicy;
+import org.raftbroker.server.access.SecurityConfig;
+import org.raftbroker.server.access.Tokens;
+import org.raftbroker.server.cluster.MapEditor;
+import org.raftbroker.server.quota.Quotas;
+import org.raftbroker.tls.NodeCertificates;
+import org.raftbroker.tls.NodeCredentials;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** This node's authentication and quotas, and the timers that keep them current. */
+final class Security implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Security.class);
+
+  private static final long PERIOD_MILLIS = 500;
+
+  /**
+   * After a count of the tenants' subjects, the next one waits this many times as long as it took.
+   */
+  private static final int COUNT_PAUSE_FACTOR = 20;
+
+  final CurrentPolicy policy;
+  final Access access;
+  final Quotas quotas;
+
+  private final @Nullable NodeCertificates certificates;
+  private final Shards shards;
+
+  // Two threads, so that a long count does not delay the end of a credential.
+  private final ScheduledExecutorService timer =
+      Executors.newScheduledThreadPool(2, task -> new Thread(task, "security"));
+
+  // Only touched by the task that reloads.
+  private String lastProblem = "";
+
+  Security(
+      SecurityConfig config,
+      NodeCredentials own,
+      MapEditor editor,
+      Shards shards,
+      InstantSource clock) {
+    this.certificates = own.certificates();
+    this.shards = shards;
+    this.policy = new CurrentPolicy(editor);
+    this.access =
+        new Access(certificates != null, policy, new Tokens(config.issuers(), clock), clock);
+    this.quotas = new Quotas(policy::get, System::nanoTime);
+  }
+
+  void start() {
+    repeat(this::count);
+    NodeCertificates files = certificates;
+    if (files != null) {
+      repeat(
+          () -> {
+            policy.confirm();
+            access.checkStreams();
+            reload(files);
+          });
+    }
+  }
+
+  /** Returns whether callers can be authenticated. */
+  boolean isReady() {
+    return certificates == null || policy.isConfirmed();
+  }
+
+  private void repeat(Runnable task) {
+    var unused =
+        timer.scheduleWithFixedDelay(
+            () -> {
+              try {
+                task.run();
+              } catch (RuntimeException e) {
+                log.atError().setCause(e).log("a regular check of security failed; retrying");
+              }
+            },
+            0,
+            PERIOD_MILLIS,
+            TimeUnit.MILLISECONDS);
+  }
+
+  private void count() {
+    long begin = System.nanoTime();
+    try {
+      quotas.count(shards);
+      TimeUnit.NANOSECONDS.sleep(COUNT_PAUSE_FACTOR * (System.nanoTime() - begin));
+    } catch (ExecutionException e) {
+      log.atDebug().setCause(e).log("cannot count what tenants store; the last count applies");
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void reload(NodeCertificates files) {
+    try {
+      if (files.reload()) {
+        log.atInfo().addKeyValue("expires", files.expires()).log("certificates reloaded");
+      }
+      lastProblem = "";
+    } catch (IOException e) {
+      String problem = String.valueOf(e.getMessage());
+      if (!problem.equals(lastProblem) && !timer.isShutdown()) {
+        lastProblem = problem;
+        log.atWarn()
+            .addKeyValue("why", problem)
+            .log("new certificates cannot be used; keeping the old ones");
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    timer.shutdownNow();
+  }
+}

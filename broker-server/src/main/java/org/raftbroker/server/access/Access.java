@@ -1,0 +1,128 @@
+package org.raftbroker.server.access;
+
+import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
+import java.nio.charset.StandardCharsets;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.server.policy.Principal;
+import org.raftbroker.tls.Holder;
+
+/** Finds out who a caller is. Any thread; nothing blocks. Refusals are {@link BrokerException}s. */
+public final class Access {
+  private static final String SCHEME = "Bearer ";
+  private static final String KEY_PREFIX = "rbk_";
+
+  final CurrentPolicy policy;
+  final InstantSource clock;
+  final Set<Runnable> streamChecks = ConcurrentHashMap.newKeySet();
+
+  private final boolean isSecured;
+  private final Tokens tokens;
+  private final CompletableFuture<Caller> anyone;
+
+  /** Creates the access of a node. Unless it is secured, every caller may do everything. */
+  public Access(boolean isSecured, CurrentPolicy policy, Tokens tokens, InstantSource clock) {
+    this.isSecured = isSecured;
+    this.policy = policy;
+    this.tokens = tokens;
+    this.clock = clock;
+    this.anyone = CompletableFuture.completedFuture(new Caller(Principal.ANYONE, this));
+    policy.watch(this::checkStreams);
+  }
+
+  /**
+   * Authenticates a call. A token counts before a certificate. The result is complete at once,
+   * except for a new JWT.
+   *
+   * @param authorization the header of this name; null if there is none
+   * @param holder of the verified certificate; null if there is none
+   */
+  public CompletableFuture<Caller> authenticate(
+      @Nullable String authorization, @Nullable Holder holder) {
+    if (!isSecured) {
+      return anyone;
+    }
+    try {
+      if (authorization == null) {
+        return CompletableFuture.completedFuture(caller(principal(holder)));
+      }
+      if (!authorization.regionMatches(true, 0, SCHEME, 0, SCHEME.length())) {
+        throw missing();
+      }
+      String token = authorization.substring(SCHEME.length());
+      return token.startsWith(KEY_PREFIX)
+          ? CompletableFuture.completedFuture(caller(ownerOf(token)))
+          : tokens.principal(token).thenApply(this::caller);
+    } catch (BrokerException refusal) {
+      return CompletableFuture.failedFuture(refusal.wrapped());
+    }
+  }
+
+  /** A node may do everything: with its key, it could write any permission into the log. */
+  private static Principal principal(@Nullable Holder holder) {
+    if (holder == null) {
+      throw missing();
+    }
+    long expires = holder.expires().toEpochMilli();
+    return switch (holder.kind()) {
+      case NODE -> Principal.unrestricted(Principal.NODE + holder.name(), expires);
+      case CLIENT -> Principal.named(List.of(Principal.CERTIFICATE + holder.name()), expires);
+      case PROXY -> throw missing();
+    };
+  }
+
+  /** A fast hash is enough, and its lookup reveals nothing, because keys have 256 random bits. */
+  private Principal ownerOf(String key) {
+    requirePolicy();
+    Principal owner =
+        policy
+            .get()
+            .ownerOf(
+                ByteString.copyFrom(
+                    Hashing.sha256().hashString(key, StandardCharsets.US_ASCII).asBytes()));
+    if (owner == null) {
+      throw new BrokerException(
+          Reason.CREDENTIAL_INVALID,
+          "the API key is unknown or revoked; create one with \"brokerctl keys create\"");
+    }
+    return owner;
+  }
+
+  private Caller caller(Principal principal) {
+    if (!principal.isUnrestricted()) {
+      requirePolicy();
+    }
+    Caller caller = new Caller(principal, this);
+    caller.requireUnexpired(Reason.CREDENTIAL_INVALID);
+    return caller;
+  }
+
+  private void requirePolicy() {
+    if (!policy.isConfirmed()) {
+      throw CurrentPolicy.unknown();
+    }
+  }
+
+  private static BrokerException missing() {
+    return new BrokerException(
+        Reason.CREDENTIAL_MISSING,
+        "this cluster requires authentication; send an API key (brokerctl keys create) or a JWT as \"authorization: Bearer TOKEN\", or a client certificate");
+  }
+
+  /** Returns whether a certificate has expired by the clock of the cluster. */
+  public boolean hasExpired(Holder holder) {
+    return holder.expires().toEpochMilli() <= clock.millis();
+  }
+
+  /** Ends the streams that may not continue. Call it regularly, because credentials expire. */
+  public void checkStreams() {
+    streamChecks.forEach(Runnable::run);
+  }
+}

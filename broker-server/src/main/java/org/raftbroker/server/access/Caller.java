@@ -1,0 +1,92 @@
+package org.raftbroker.server.access;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.server.policy.Principal;
+
+/**
+ * A principal at this node. Each check uses the newest policy. Any thread; refusals are {@link
+ * BrokerException}s.
+ */
+public record Caller(Principal principal, Access access) {
+  public void require(Action action, Subject subject) {
+    if (!principal.isUnrestricted()) {
+      require(action, SubjectPattern.only(subject));
+    }
+  }
+
+  public void require(Action action, SubjectPattern subjects) {
+    if (!access.policy.get().allows(principal, action, subjects)) {
+      String who = principal.name();
+      String verb = action.name().toLowerCase(Locale.ROOT);
+      throw new BrokerException(
+          Reason.NOT_PERMITTED,
+          who
+              + " has no permission to "
+              + verb
+              + " on \""
+              + subjects
+              + "\"; an administrator can give it with \"brokerctl permissions grant\"",
+          Map.of("principal", who, "action", verb, "subject", subjects.toString()));
+    }
+  }
+
+  /** Returns the subjects that it may list and describe. */
+  public List<SubjectPattern> visible() {
+    return access.policy.get().visibleTo(principal);
+  }
+
+  /**
+   * Watches an open stream, and calls {@code end} once, on any thread, if it may not continue.
+   *
+   * @param permitted throws if the stream lacks a permission
+   * @return must be run when the stream is over
+   */
+  public Runnable watch(Runnable permitted, Consumer<BrokerException> end) {
+    Runnable check =
+        new Runnable() {
+          @Override
+          public void run() {
+            try {
+              requireCredential();
+              permitted.run();
+            } catch (BrokerException refusal) {
+              if (access.streamChecks.remove(this)) {
+                end.accept(refusal);
+              }
+            }
+          }
+        };
+    access.streamChecks.add(check);
+    return () -> access.streamChecks.remove(check);
+  }
+
+  /** Requires that the credential with which the call began is still valid. */
+  public void requireCredential() {
+    requireUnexpired(Reason.CREDENTIAL_EXPIRED);
+    if (!principal.keyHash().isEmpty()
+        && access.policy.get().ownerOf(principal.keyHash()) == null) {
+      throw new BrokerException(
+          Reason.CREDENTIAL_INVALID,
+          principal.name() + " was revoked; create another key with \"brokerctl keys create\"");
+    }
+  }
+
+  void requireUnexpired(Reason otherwise) {
+    long expires = principal.expiresAtMillis();
+    if (expires != Long.MAX_VALUE && expires <= access.clock.millis()) {
+      throw new BrokerException(
+          otherwise,
+          "the credential of %s expired at %s; continue with a new one"
+              .formatted(principal.name(), Instant.ofEpochMilli(expires)));
+    }
+  }
+}

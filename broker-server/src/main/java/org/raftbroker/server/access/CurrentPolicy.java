@@ -1,0 +1,68 @@
+package org.raftbroker.server.access;
+
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.admin.AccessPolicy;
+import org.raftbroker.proto.admin.ChangeAccessRequest;
+import org.raftbroker.server.cluster.MapEditor;
+import org.raftbroker.server.policy.Policy;
+import org.raftbroker.server.policy.PolicyChange;
+
+/** The policy in the newest cluster map that this node knows. Any thread; nothing blocks. */
+public final class CurrentPolicy {
+  private final MapEditor editor;
+  private volatile Policy policy = new Policy(AccessPolicy.getDefaultInstance());
+  private volatile @Nullable CompletableFuture<?> confirmation;
+
+  public CurrentPolicy(MapEditor editor) {
+    this.editor = editor;
+    editor.current().watch(map -> policy = new Policy(Policy.decode(map.accessPolicy())));
+  }
+
+  public Policy get() {
+    return policy;
+  }
+
+  /** Runs a task after each change, before other nodes learn that this node has it. */
+  void watch(Runnable task) {
+    editor.current().watch(map -> task.run());
+  }
+
+  /**
+   * Returns whether the policy is at least as new as this process. A node that replays its log
+   * passes through old policies, with keys that have been revoked since.
+   */
+  public boolean isConfirmed() {
+    CompletableFuture<?> last = confirmation;
+    return last != null && last.isDone() && !last.isCompletedExceptionally();
+  }
+
+  /** Tries to confirm the policy, unless that is done or in progress. One thread. */
+  public void confirm() {
+    CompletableFuture<?> last = confirmation;
+    if (editor.current().isKnown() && (last == null || last.isCompletedExceptionally())) {
+      confirmation = editor.change(map -> map);
+    }
+  }
+
+  /** Changes the policy, and returns a version of the cluster map that has the change. */
+  public CompletableFuture<Long> change(ChangeAccessRequest change) {
+    if (!editor.current().isKnown()) {
+      throw unknown();
+    }
+    return editor
+        .change(
+            map ->
+                map.withAccessPolicy(
+                    PolicyChange.apply(Policy.decode(map.accessPolicy()), change).toByteString()))
+        .thenApply(changed -> editor.current().get().version());
+  }
+
+  static BrokerException unknown() {
+    return new BrokerException(
+        Reason.ACCESS_UNAVAILABLE,
+        "this node has not learned the permissions since its start; retry later, or at another node");
+  }
+}

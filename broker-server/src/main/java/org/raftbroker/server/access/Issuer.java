@@ -1,0 +1,175 @@
+package org.raftbroker.server.access;
+
+import com.nimbusds.jose.JOSEException;
+import com.nimbusds.jose.JOSEObjectType;
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.KeySourceException;
+import com.nimbusds.jose.jwk.JWKSet;
+import com.nimbusds.jose.jwk.source.JWKSourceBuilder;
+import com.nimbusds.jose.proc.BadJOSEException;
+import com.nimbusds.jose.proc.DefaultJOSEObjectTypeVerifier;
+import com.nimbusds.jose.proc.JWSVerificationKeySelector;
+import com.nimbusds.jose.proc.SecurityContext;
+import com.nimbusds.jose.util.DefaultResourceRetriever;
+import com.nimbusds.jose.util.Resource;
+import com.nimbusds.jwt.JWTClaimsSet;
+import com.nimbusds.jwt.SignedJWT;
+import com.nimbusds.jwt.proc.DefaultJWTClaimsVerifier;
+import com.nimbusds.jwt.proc.DefaultJWTProcessor;
+import java.io.IOException;
+import java.net.URL;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.text.ParseException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Date;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.server.policy.Principal;
+import org.raftbroker.tls.Authorities;
+import org.raftbroker.tls.Pem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Verifies the tokens of one issuer (RFC 7519, RFC 8725). Any thread; blocks while it loads keys.
+ */
+final class Issuer {
+  private static final Logger log = LoggerFactory.getLogger(Issuer.class);
+
+  /** Only signatures with a private key: HMAC would let anyone sign with the public one. */
+  private static final Set<JWSAlgorithm> ALGORITHMS =
+      Set.of(
+          JWSAlgorithm.RS256,
+          JWSAlgorithm.RS384,
+          JWSAlgorithm.RS512,
+          JWSAlgorithm.PS256,
+          JWSAlgorithm.PS384,
+          JWSAlgorithm.PS512,
+          JWSAlgorithm.ES256,
+          JWSAlgorithm.ES384,
+          JWSAlgorithm.ES512);
+
+  /** However many unknown key ids arrive, the keys are loaded at most twice in this time. */
+  private static final Duration LOAD_INTERVAL = Duration.ofSeconds(10);
+
+  /** How long the last keys stay in use while the issuer does not answer. */
+  private static final Duration MAX_OUTAGE = Duration.ofHours(24);
+
+  private static final int LOAD_TIMEOUT_MILLIS = 2_000;
+  private static final int MAX_KEYS_BYTES = 256 * 1024;
+
+  private final IssuerConfig config;
+  private final DefaultJWTProcessor<SecurityContext> verifier = new DefaultJWTProcessor<>();
+  private volatile boolean answers;
+
+  Issuer(IssuerConfig config, InstantSource clock) {
+    this.config = config;
+    verifier.setJWSKeySelector(
+        new JWSVerificationKeySelector<>(
+            ALGORITHMS,
+            JWKSourceBuilder.create(config.keysUrl(), this::load)
+                .rateLimited(LOAD_INTERVAL.toMillis())
+                .outageTolerant(MAX_OUTAGE.toMillis())
+                .build()));
+    verifier.setJWSTypeVerifier(
+        new DefaultJOSEObjectTypeVerifier<>(
+            JOSEObjectType.JWT, new JOSEObjectType("at+jwt"), null));
+    verifier.setJWTClaimsSetVerifier(
+        new DefaultJWTClaimsVerifier<>(
+            config.audience(),
+            new JWTClaimsSet.Builder().issuer(config.issuer()).build(),
+            Set.of("sub", "exp")) {
+          @Override
+          protected Date currentTime() {
+            return Date.from(clock.instant());
+          }
+        });
+  }
+
+  private Resource load(URL keys) throws IOException {
+    Path ca = config.caFile();
+    Path token = config.tokenFile();
+    try {
+      var retriever =
+          new DefaultResourceRetriever(
+              LOAD_TIMEOUT_MILLIS,
+              LOAD_TIMEOUT_MILLIS,
+              MAX_KEYS_BYTES,
+              true,
+              ca == null ? null : new Authorities(Pem.read(ca)).context().getSocketFactory());
+      if (token != null) {
+        retriever.setHeaders(
+            Map.of("Authorization", List.of("Bearer " + Files.readString(token).strip())));
+      }
+      Resource loaded = retriever.retrieveResource(keys);
+      var unused = JWKSet.parse(loaded.getContent());
+      answers = true;
+      return loaded;
+    } catch (IOException | ParseException e) {
+      answers = false;
+      log.atWarn()
+          .addKeyValue("keys", keys)
+          .addKeyValue("why", e.toString())
+          .log("cannot load the keys of an issuer");
+      throw new IOException(e);
+    }
+  }
+
+  /** Returns the token's principal, or throws the refusal. */
+  Principal verify(SignedJWT token) {
+    try {
+      return principal(verifier.process(token, null));
+    } catch (KeySourceException e) {
+      throw answers
+          ? refusal("its key is unknown")
+          : new BrokerException(
+              Reason.ACCESS_UNAVAILABLE,
+              "this node cannot load the keys of the issuer "
+                  + config.name()
+                  + "; its log has the cause");
+    } catch (BadJOSEException | JOSEException e) {
+      throw refusal(e.getMessage());
+    }
+  }
+
+  private BrokerException refusal(@Nullable String why) {
+    return new BrokerException(
+        Reason.CREDENTIAL_INVALID,
+        "the token is refused (%s); get a new one from %s for the audience %s"
+            .formatted(why, config.issuer(), config.audience()));
+  }
+
+  private Principal principal(JWTClaimsSet claims) {
+    if (claims.getSubject() == null || claims.getExpirationTime() == null) {
+      throw refusal("sub or exp is null");
+    }
+    List<String> names = new ArrayList<>(List.of(config.name() + ":" + claims.getSubject()));
+    claims
+        .getClaims()
+        .forEach(
+            (claim, value) -> {
+              if (!JWTClaimsSet.getRegisteredNames().contains(claim)) {
+                addNames(config.name() + "." + claim, value, names);
+              }
+            });
+    return Principal.named(names, claims.getExpirationTime().toInstant().toEpochMilli());
+  }
+
+  private static void addNames(String path, @Nullable Object value, List<String> names) {
+    if (value instanceof String text) {
+      // Without this, the claim "a" with the value "b:c" would pass for "a:b" with "c".
+      names.add(path.replace(":", "%3A") + ":" + text);
+    } else if (value instanceof List<?> values) {
+      values.forEach(each -> addNames(path, each, names));
+    } else if (value instanceof Map<?, ?> nested) {
+      nested.forEach((claim, each) -> addNames(path + "." + claim, each, names));
+    }
+  }
+}

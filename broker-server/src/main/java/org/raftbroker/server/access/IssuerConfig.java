@@ -1,0 +1,81 @@
+package org.raftbroker.server.access;
+
+import java.io.File;
+import java.net.MalformedURLException;
+import java.net.URI;
+import java.net.URL;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.config.Address;
+import org.raftbroker.config.ConfigSection;
+
+/**
+ * An issuer of JSON Web Tokens. An item of {@code security.issuers}.
+ *
+ * @param name what the names of its principals begin with
+ * @param issuer the claim {@code iss} of its tokens
+ * @param audience must be in the claim {@code aud}
+ * @param keys its JSON Web Key Set: a file, or a URL with HTTPS or on loopback
+ * @param caFile the authorities of that URL; by default those that Java trusts
+ * @param tokenFile a bearer token for that URL, as the API server of Kubernetes requires
+ */
+public record IssuerConfig(
+    String name,
+    String issuer,
+    String audience,
+    URI keys,
+    @Nullable Path caFile,
+    @Nullable Path tokenFile) {
+  static List<IssuerConfig> read(List<ConfigSection> sections) {
+    Set<String> names = new HashSet<>(Set.of("key", "cert", "node"));
+    Set<String> issuers = new HashSet<>();
+    List<IssuerConfig> all = new ArrayList<>();
+    for (ConfigSection yaml : sections) {
+      IssuerConfig config =
+          new IssuerConfig(
+              yaml.text("name", ""),
+              yaml.text("issuer", ""),
+              yaml.text("audience", ""),
+              keys(yaml),
+              yaml.path("caFile"),
+              yaml.path("tokenFile"));
+      if (!config.name.matches("[a-z][a-z0-9-]{0,31}") || !names.add(config.name)) {
+        yaml.problem(
+            "name",
+            "must be a letter and up to 31 of a-z, 0-9 and -, unique, and not key, cert or node");
+      }
+      if (config.issuer.isEmpty() || !issuers.add(config.issuer)) {
+        yaml.problem("issuer", "must be the claim iss of the tokens, and unique");
+      }
+      if (config.audience.isEmpty()) {
+        yaml.problem(
+            "audience", "missing; without it, tokens for other services would be accepted");
+      }
+      all.add(config);
+    }
+    return all;
+  }
+
+  URL keysUrl() {
+    try {
+      return keys.toURL();
+    } catch (MalformedURLException e) {
+      throw new IllegalStateException("files, HTTP and HTTPS have URLs", e);
+    }
+  }
+
+  private static URI keys(ConfigSection yaml) {
+    String text = yaml.text("keys", "");
+    if (Address.isProtectedUrl(text)) {
+      return URI.create(text);
+    }
+    if (text.isEmpty() || text.contains("://")) {
+      yaml.problem("keys", "must be a file or an https URL with the issuer's JSON Web Key Set");
+    }
+    return new File(text).toURI();
+  }
+}

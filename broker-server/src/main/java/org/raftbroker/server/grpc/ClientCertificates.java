@@ -1,0 +1,103 @@
+package org.raftbroker.server.grpc;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import io.grpc.Attributes;
+import io.grpc.Grpc;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerTransportFilter;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
+import java.security.cert.CertificateException;
+import java.time.Duration;
+import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.tls.Holder;
+import org.raftbroker.tls.NodeCertificates;
+import org.raftbroker.tls.Pem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds out whose certificate a call has: that of its connection, or that of a trusted proxy's
+ * client.
+ */
+final class ClientCertificates extends ServerTransportFilter {
+  private static final Logger log = LoggerFactory.getLogger(ClientCertificates.class);
+
+  private static final Attributes.Key<Holder> HOLDER = Attributes.Key.create("raftbroker-holder");
+
+  /** The certificate of a proxy's client: PEM, encoded as in a URL. */
+  private static final Metadata.Key<String> FORWARDED =
+      Metadata.Key.of("raftbroker-client-certificate", Metadata.ASCII_STRING_MARSHALLER);
+
+  private static final int MAX_REMEMBERED = 1_000;
+
+  private final @Nullable NodeCertificates certificates;
+  private final Cache<String, Holder> forwarded =
+      CacheBuilder.newBuilder()
+          .maximumSize(MAX_REMEMBERED)
+          .expireAfterWrite(Duration.ofMinutes(1))
+          .build();
+
+  ClientCertificates(@Nullable NodeCertificates certificates) {
+    this.certificates = certificates;
+  }
+
+  @Override
+  public Attributes transportReady(Attributes connection) {
+    SSLSession session = connection.get(Grpc.TRANSPORT_ATTR_SSL_SESSION);
+    try {
+      Holder holder = certificates == null || session == null ? null : certificates.holder(session);
+      return holder == null ? connection : connection.toBuilder().set(HOLDER, holder).build();
+    } catch (CertificateException e) {
+      log.atDebug()
+          .setCause(e)
+          .log("a certificate is no longer valid; its connection counts as one without");
+      return connection;
+    }
+  }
+
+  static @Nullable Holder ofConnection(ServerCall<?, ?> call) {
+    return call.getAttributes().get(HOLDER);
+  }
+
+  /** Returns null if the call has no certificate; throws the refusal of a forwarded one. */
+  @Nullable Holder of(ServerCall<?, ?> call, Metadata headers) {
+    Holder direct = ofConnection(call);
+    if (certificates == null || direct == null || direct.kind() != Holder.Kind.PROXY) {
+      return direct;
+    }
+    String pem = headers.get(FORWARDED);
+    if (pem == null || pem.isEmpty()) {
+      return null;
+    }
+    Holder client = forwarded.getIfPresent(pem);
+    if (client == null) {
+      client = verify(certificates, pem);
+      forwarded.put(pem, client);
+    }
+    return client;
+  }
+
+  private static Holder verify(NodeCertificates certificates, String pem) {
+    try {
+      Holder holder =
+          certificates.holder(Pem.certificates(URLDecoder.decode(pem, StandardCharsets.US_ASCII)));
+      if (holder.kind() != Holder.Kind.CLIENT) {
+        // Certificates are public, so a proxy could otherwise act as any node.
+        throw new CertificateException("it is of " + holder);
+      }
+      return holder;
+    } catch (CertificateException | IllegalArgumentException e) {
+      throw new BrokerException(
+          Reason.CREDENTIAL_INVALID,
+          "the client certificate is refused ("
+              + e.getMessage()
+              + "); use one that security.clientAuthorities has signed");
+    }
+  }
+}

@@ -1,0 +1,173 @@
+package org.raftbroker.server.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.nimbusds.jose.JOSEException;
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.JWSHeader;
+import com.nimbusds.jose.JWSSigner;
+import com.nimbusds.jose.crypto.MACSigner;
+import com.nimbusds.jose.crypto.RSASSASigner;
+import com.nimbusds.jose.jwk.JWKSet;
+import com.nimbusds.jose.jwk.RSAKey;
+import com.nimbusds.jose.jwk.gen.RSAKeyGenerator;
+import com.nimbusds.jwt.JWTClaimsSet;
+import com.nimbusds.jwt.PlainJWT;
+import com.nimbusds.jwt.SignedJWT;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.Date;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+
+/** Tokens of an issuer whose keys are on a real HTTP server. */
+final class TokensTest {
+  private static final Instant NOW = Instant.parse("2030-01-01T00:00:00Z");
+
+  private final RSAKey key = new RSAKeyGenerator(2048).keyID("k").generate();
+  private final AtomicInteger loads = new AtomicInteger();
+  private final HttpServer issuer =
+      HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+  private final Tokens tokens =
+      withKeysAt(URI.create("http://127.0.0.1:" + issuer.getAddress().getPort()));
+
+  TokensTest() throws IOException, JOSEException {
+    issuer.createContext(
+        "/",
+        request -> {
+          loads.incrementAndGet();
+          request.sendResponseHeaders(200, 0);
+          request
+              .getResponseBody()
+              .write(new JWKSet(key).toString().getBytes(StandardCharsets.UTF_8));
+          request.close();
+        });
+    issuer.start();
+  }
+
+  @AfterEach
+  void stop() {
+    issuer.stop(0);
+  }
+
+  @Test
+  void namesItsPrincipalAndItsClaims(@TempDir Path directory) throws Exception {
+    Path file = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
+    String token =
+        signed(
+            "k",
+            claims().claim("groups", List.of("ops", "dev")).claim("org", Map.of("id", "acme")));
+
+    assertThat(withKeysAt(file.toUri()).principal(token).get().names())
+        .startsWith("sso:alice")
+        .containsOnly("sso:alice", "sso.groups:ops", "sso.groups:dev", "sso.org.id:acme");
+  }
+
+  @Test
+  void refusesWrongClaims() throws JOSEException {
+    assertInvalid(signed("k", claims().issuer("https://other")), "is not trusted");
+    assertInvalid(signed("k", claims().audience("other")), "aud");
+    assertInvalid(signed("k", claims().expirationTime(Date.from(NOW.minusSeconds(90)))), "Expired");
+    assertInvalid(signed("k", claims().expirationTime(null)), "exp");
+    assertInvalid(
+        signed("k", claims().notBeforeTime(Date.from(NOW.plusSeconds(90)))), "before use time");
+  }
+
+  @Test
+  void refusesWhatTheIssuerHasNotSigned() throws JOSEException {
+    assertInvalid(new PlainJWT(claims().build()).serialize(), "signed JWT");
+    assertInvalid("a.b.c", "signed JWT");
+    assertInvalid(
+        signed(JWSAlgorithm.HS256, new MACSigner(key.toPublicKey().getEncoded()), "k", claims()),
+        "algorithm");
+    assertInvalid(
+        signed(
+            JWSAlgorithm.RS256,
+            new RSASSASigner(new RSAKeyGenerator(2048).generate()),
+            "k",
+            claims()),
+        "signature");
+  }
+
+  @Test
+  void unknownKeyIdsDoNotFloodTheIssuer() throws Exception {
+    long begin = System.nanoTime();
+
+    for (int i = 0; i < 100; i++) {
+      assertInvalid(signed("unknown-" + i, claims()), "key");
+    }
+
+    assertThat(loads.longValue())
+        .isLessThanOrEqualTo(2 + Duration.ofNanos(System.nanoTime() - begin).toSeconds() / 5);
+    assertThat(tokens.principal(signed("k", claims())).get().name()).isEqualTo("sso:alice");
+  }
+
+  @Test
+  void knownKeysOutliveTheIssuer() throws Exception {
+    tokens.principal(signed("k", claims())).get();
+
+    issuer.stop(0);
+
+    assertThatThrownBy(tokens.principal(signed("new", claims()))::join)
+        .hasCauseInstanceOf(BrokerException.class);
+    assertThat(tokens.principal(signed("k", claims().subject("bob"))).get().name())
+        .isEqualTo("sso:bob");
+  }
+
+  @Test
+  void withoutAnyKeysTheClientIsToldToRetry() throws JOSEException {
+    issuer.stop(0);
+
+    assertThatThrownBy(tokens.principal(signed("k", claims()))::join)
+        .returns(Reason.ACCESS_UNAVAILABLE, BrokerException::reasonOf);
+  }
+
+  private void assertInvalid(String token, String why) {
+    assertThatThrownBy(tokens.principal(token)::join)
+        .hasMessageContaining(why)
+        .returns(Reason.CREDENTIAL_INVALID, BrokerException::reasonOf);
+  }
+
+  private static Tokens withKeysAt(URI keys) {
+    return new Tokens(
+        List.of(new IssuerConfig("sso", "https://sso", "broker", keys, null, null)),
+        InstantSource.fixed(NOW));
+  }
+
+  private static JWTClaimsSet.Builder claims() {
+    return new JWTClaimsSet.Builder()
+        .issuer("https://sso")
+        .audience("broker")
+        .subject("alice")
+        .expirationTime(Date.from(NOW.plusSeconds(600)));
+  }
+
+  private String signed(String keyId, JWTClaimsSet.Builder claims) throws JOSEException {
+    return signed(JWSAlgorithm.RS256, new RSASSASigner(key), keyId, claims);
+  }
+
+  private static String signed(
+      JWSAlgorithm algorithm, JWSSigner signer, String keyId, JWTClaimsSet.Builder claims)
+      throws JOSEException {
+    SignedJWT token =
+        new SignedJWT(new JWSHeader.Builder(algorithm).keyID(keyId).build(), claims.build());
+    token.sign(signer);
+    return token.serialize();
+  }
+}

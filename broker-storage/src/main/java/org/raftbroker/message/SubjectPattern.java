@@ -1,0 +1,71 @@
+package org.raftbroker.message;
+
+/**
+ * A set of subjects, written like a subject. The token {@code *} stands for any one token; {@code
+ * >} as the last token stands for one or more. Valid by construction.
+ */
+public final class SubjectPattern {
+  public static final SubjectPattern ALL = accepted(">");
+
+  private final String text;
+
+  private SubjectPattern(String text) {
+    this.text = text;
+  }
+
+  /** Checks a pattern that a client sent; throws a {@link BrokerException} as for a subject. */
+  public static SubjectPattern of(String text) {
+    String example = text.replaceAll("(?<![^.])(\\*(?![^.])|>\\z)", "_");
+    if (example.contains("*") || example.contains(">")) {
+      throw new BrokerException(
+          Reason.SUBJECT_INVALID,
+          "pattern "
+              + Subject.shown(text)
+              + " has a misplaced wildcard; * must be a whole token, and > the whole last token, as in \"orders.*.eu.>\"");
+    }
+    var unused = new Subject(example);
+    return new SubjectPattern(text);
+  }
+
+  /** Returns a pattern that a node has accepted before; see {@link Subject#accepted}. */
+  public static SubjectPattern accepted(String text) {
+    return new SubjectPattern(text);
+  }
+
+  /** Returns the pattern for exactly one subject. */
+  public static SubjectPattern only(Subject subject) {
+    return new SubjectPattern(subject.name());
+  }
+
+  /** Returns whether every subject of {@code other} is one of this pattern. Allocates nothing. */
+  public boolean covers(SubjectPattern other) {
+    String name = other.text;
+    int at = 0;
+    for (int i = 0; i < text.length(); i++) {
+      if (at == name.length()) {
+        return false;
+      }
+      char wanted = text.charAt(i);
+      if (wanted == '>') {
+        return true;
+      }
+      if (wanted == '*' && name.charAt(at) != '>') {
+        int dot = name.indexOf('.', at);
+        at = dot < 0 ? name.length() : dot;
+      } else if (wanted != name.charAt(at++)) {
+        return false;
+      }
+    }
+    return at == name.length();
+  }
+
+  /** Returns the text before the first wildcard, with which all its subjects begin. */
+  public String prefix() {
+    return text.replaceFirst("[*>].*", "");
+  }
+
+  @Override
+  public String toString() {
+    return text;
+  }
+}

@@ -1,0 +1,55 @@
+package org.raftbroker.tls;
+
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509TrustManager;
+
+/** Certificate authorities that are trusted for one purpose. Any thread. */
+public final class Authorities {
+  private final X509TrustManager trust;
+
+  public Authorities(Pem file) throws IOException {
+    try {
+      KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+      store.load(null, null);
+      for (X509Certificate authority : file.certificates()) {
+        store.setCertificateEntry("ca-" + store.size(), authority);
+      }
+      TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
+      factory.init(store);
+      trust = (X509TrustManager) factory.getTrustManagers()[0];
+    } catch (GeneralSecurityException e) {
+      throw new IOException("cannot trust " + file.file() + ": " + e.getMessage(), e);
+    }
+  }
+
+  /** Returns a context for clients that trust only these authorities and have no certificate. */
+  public SSLContext context() {
+    return context(new KeyManager[0], trust);
+  }
+
+  static SSLContext context(KeyManager[] own, TrustManager others) {
+    try {
+      SSLContext context = SSLContext.getInstance("TLS");
+      context.init(own, new TrustManager[] {others}, null);
+      return context;
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("every Java has TLS", e);
+    }
+  }
+
+  /**
+   * Requires a chain that one of the authorities signed, is valid now, and may open connections.
+   */
+  void check(X509Certificate[] chain) throws CertificateException {
+    chain[0].checkValidity(); // first, because its error names the date
+    trust.checkClientTrusted(chain, "UNKNOWN");
+  }
+}

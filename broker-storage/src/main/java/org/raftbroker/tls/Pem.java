@@ -1,0 +1,81 @@
+package org.raftbroker.tls;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.PrivateKey;
+import java.security.Signature;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.Base64;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.raftbroker.config.Secret;
+
+/** The text of a file with certificates or a private key (RFC 7468). Errors name the file. */
+public record Pem(Path file, Secret text) {
+  private static final Pattern KEY = Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END");
+
+  public static Pem read(Path file) throws IOException {
+    if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
+      throw new IOException(file + " does not exist, or this user may not read it");
+    }
+    return new Pem(file, new Secret(Files.readString(file, StandardCharsets.ISO_8859_1)));
+  }
+
+  /** Returns at least one certificate, in the order of the file. */
+  public X509Certificate[] certificates() throws IOException {
+    try {
+      return certificates(text.reveal());
+    } catch (CertificateException e) {
+      throw new IOException(file + " is not a list of PEM certificates: " + e.getMessage(), e);
+    }
+  }
+
+  /** Returns at least one certificate, in the order of the text. */
+  public static X509Certificate[] certificates(String text) throws CertificateException {
+    X509Certificate[] found =
+        CertificateFactory.getInstance("X.509")
+            .generateCertificates(
+                new ByteArrayInputStream(text.getBytes(StandardCharsets.ISO_8859_1)))
+            .toArray(new X509Certificate[0]);
+    if (found.length == 0) {
+      throw new CertificateException("it contains no certificate");
+    }
+    return found;
+  }
+
+  /** Returns the private key, which must belong to {@code certificate}: RSA or EC, as PKCS#8. */
+  public PrivateKey keyOf(X509Certificate certificate) throws IOException {
+    Matcher found = KEY.matcher(text.reveal());
+    if (!found.find()) {
+      throw new IOException(
+          file
+              + " has no PKCS#8 key without a password; convert it with \"openssl pkcs8 -topk8 -nocrypt\"");
+    }
+    String algorithm = certificate.getPublicKey().getAlgorithm();
+    try {
+      PrivateKey key =
+          KeyFactory.getInstance(algorithm)
+              .generatePrivate(
+                  new PKCS8EncodedKeySpec(Base64.getMimeDecoder().decode(found.group(1))));
+      Signature probe =
+          Signature.getInstance(algorithm.equals("EC") ? "SHA256withECDSA" : "SHA256withRSA");
+      probe.initSign(key);
+      byte[] signed = probe.sign();
+      probe.initVerify(certificate.getPublicKey());
+      if (!probe.verify(signed)) {
+        throw new IOException(file + " has the key of another certificate");
+      }
+      return key;
+    } catch (GeneralSecurityException | IllegalArgumentException e) {
+      throw new IOException(file + " is not the RSA or EC key of its certificate", e);
+    }
+  }
+}

@@ -1,0 +1,92 @@
+package org.raftbroker.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.X509Bundle;
+import java.io.IOException;
+import java.net.URISyntaxException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class NodeCertificatesTest {
+  private final X509Bundle authority = SelfSigned.forLoopback();
+  @TempDir private Path directory;
+
+  @Test
+  void aRenewalThatKeepsItsKeyIsLoaded() throws Exception {
+    X509Bundle first = node("n1").buildIssuedBy(authority);
+    NodeCertificates files = start(first);
+    Instant later = Instant.parse("2099-01-01T00:00:00Z");
+
+    writeCertificate(
+        node("n1")
+            .publicKey(first.getKeyPair().getPublic())
+            .notAfter(later)
+            .buildIssuedBy(authority));
+
+    assertThat(files.reload()).isTrue();
+    assertThat(files.expires()).isEqualTo(later);
+    assertThat(files.reload()).isFalse();
+  }
+
+  @Test
+  void halfOfARenewalIsNotUsed() throws Exception {
+    X509Bundle first = node("n1").buildIssuedBy(authority);
+    NodeCertificates files = start(first);
+
+    writeCertificate(node("n1").buildIssuedBy(authority));
+
+    assertThatThrownBy(files::reload)
+        .hasMessageEndingWith("tls.key has the key of another certificate");
+    var own = (OwnCertificate) files.own();
+    assertThat(
+            own.getCertificateChain(own.getServerAliases("EC", new java.security.Principal[0])[0]))
+        .contains(first.getCertificate());
+  }
+
+  @Test
+  void aNodeDoesNotStartWithACertificateThatOthersWouldRefuse() {
+    assertThatThrownBy(() -> start(node("n2").buildIssuedBy(authority)))
+        .hasMessageContaining("is of node n2, not of node n1");
+    assertThatThrownBy(() -> start(node("n1").buildIssuedBy(SelfSigned.forLoopback())))
+        .hasMessageContaining("signed by ca.crt");
+    assertThatThrownBy(
+            () ->
+                start(node("n1").notAfter(Instant.now().minusSeconds(60)).buildIssuedBy(authority)))
+        .hasMessageContaining("NotAfter");
+  }
+
+  @Test
+  void anotherNodeThanTheOneThatWasCalledIsRefused() throws Exception {
+    var check = (CertificateCheck) start(node("n1").buildIssuedBy(authority)).only("n2");
+
+    check.checkServerTrusted(node("n2").buildIssuedBy(authority).getCertificatePath(), "EC");
+    assertThatThrownBy(
+            () ->
+                check.checkServerTrusted(
+                    node("n3").buildIssuedBy(authority).getCertificatePath(), "EC"))
+        .hasMessageContaining("not of node n2");
+  }
+
+  private static CertificateBuilder node(String id) throws URISyntaxException {
+    return new CertificateBuilder()
+        .subject("CN=" + id)
+        .addSanUriName("raftbroker://test/nodes/" + id);
+  }
+
+  private NodeCertificates start(X509Bundle own) throws IOException {
+    Files.writeString(directory.resolve("ca.crt"), authority.getCertificatePEM());
+    Files.writeString(directory.resolve("tls.key"), own.getPrivateKeyPEM());
+    writeCertificate(own);
+    return new NodeCertificates("test", "n1", directory, null);
+  }
+
+  private void writeCertificate(X509Bundle own) throws IOException {
+    Files.writeString(directory.resolve("tls.crt"), own.getCertificatePEM());
+  }
+}
