@@ -288,6 +288,7 @@ final class ArchitectureTest {
           ours("server.access"),
           ours("server.policy"),
           ours("server.quota"),
+          "org.raftbroker.proto.cluster",
           GUAVA,
           "javax.net.ssl..",
           ours("server.cluster"),

@@ -32,7 +32,7 @@ final class CertificateCheck extends X509ExtendedTrustManager {
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
       throws CertificateException {
-    rule.check(chain);
+    checkWithoutResumption(chain, engine);
   }
 
   @Override
@@ -49,7 +49,14 @@ final class CertificateCheck extends X509ExtendedTrustManager {
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
       throws CertificateException {
+    checkWithoutResumption(chain, engine);
+  }
+
+  /** Forbids to resume the session: it would keep this certificate, even after its renewal. */
+  private void checkWithoutResumption(X509Certificate[] chain, SSLEngine engine)
+      throws CertificateException {
     rule.check(chain);
+    engine.getHandshakeSession().invalidate();
   }
 
   @Override

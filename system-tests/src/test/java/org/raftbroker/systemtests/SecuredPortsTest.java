@@ -2,6 +2,7 @@ package org.raftbroker.systemtests;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.raftbroker.systemtests.SecuredCluster.BOUND;
 
 import io.grpc.CallOptions;
@@ -9,6 +10,7 @@ import io.grpc.ConnectivityState;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.stub.ClientCalls;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
@@ -17,14 +19,17 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.URLEncoder;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.cert.Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HexFormat;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -136,7 +141,10 @@ class SecuredPortsTest {
     NodeClient stranger = cluster.client(cluster.address(1), null, Map.of());
 
     assertThat(
-            Stream.of(BrokerGrpc.getServiceDescriptor(), AdminGrpc.getServiceDescriptor())
+            Stream.of(
+                    BrokerGrpc.getServiceDescriptor(),
+                    AdminGrpc.getServiceDescriptor(),
+                    HealthGrpc.getServiceDescriptor())
                 .flatMap(service -> service.getMethods().stream()))
         .allMatch(method -> outcome(stranger, method) == Status.Code.UNAUTHENTICATED);
     assertThat(
@@ -156,6 +164,48 @@ class SecuredPortsTest {
           .as(path)
           .isEqualTo(401);
       assertThat(cluster.nodes.node(1).httpStatus(path)).as(path + " without TLS").isEqualTo(400);
+    }
+  }
+
+  /** In the past, fifty such connections filled the heap. */
+  @Test
+  void aStrangerWhoNeverEndsItsRefusedCallsIsDisconnected() throws Exception {
+    NodeClient known = cluster.client(cluster.key("known", Action.PUBLISH));
+    known.publish("known.a", "before");
+    byte[] headers = HexFormat.of().parseHex("838784"); // POST, https, /
+    List<Socket> strangers = new ArrayList<>();
+    try {
+      for (int i = 0; i < 12; i++) {
+        var socket =
+            (SSLSocket)
+                cluster
+                    .context(null)
+                    .getSocketFactory()
+                    .createSocket("127.0.0.1", cluster.nodes.node(2).place().grpcPort());
+        strangers.add(socket);
+        var parameters = socket.getSSLParameters();
+        parameters.setApplicationProtocols(new String[] {"h2"});
+        socket.setSSLParameters(parameters);
+        ByteBuffer frames =
+            ByteBuffer.allocate(16_000)
+                .put("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(UTF_8))
+                .putInt(4)
+                .put(new byte[5]);
+        for (int call = 0; call < 1_000; call++) {
+          frames.putInt(headers.length << 8 | 1).put((byte) 4).putInt(2 * call + 1).put(headers);
+        }
+        socket.getOutputStream().write(frames.array(), 0, frames.position());
+      }
+
+      strangers.get(0).setSoTimeout(20_000); // before keepalive would close it
+      Throwable end = catchThrowable(strangers.get(0).getInputStream()::readAllBytes);
+
+      assertThat(end instanceof SocketTimeoutException).as("still open").isFalse();
+      assertThat(known.publish("known.a", "after")).isEqualTo(2);
+    } finally {
+      for (Socket socket : strangers) {
+        socket.close();
+      }
     }
   }
 
@@ -279,6 +329,7 @@ class SecuredPortsTest {
             named("raftbroker://systemtests/proxies/p").buildIssuedBy(nodes),
             forwarding(named(N3).buildIssuedBy(nodes)));
 
+    assertThat(outcome(proxy, HealthGrpc.getCheckMethod())).isEqualTo(Status.Code.OK);
     assertThat(outcome(proxy, AdminGrpc.getDescribeAccessMethod()))
         .isEqualTo(Status.Code.UNAUTHENTICATED);
   }

@@ -98,7 +98,7 @@ public final class ProvenServerSocket extends ServerSocket {
         .addKeyValue("port", getLocalPort())
         .addKeyValue("from", from)
         .addKeyValue("why", why.getMessage() == null ? why.toString() : why.getMessage())
-        .log("connection refused: the other end is not a node of this cluster");
+        .log("connection refused: the other end did not prove that it is a node of this cluster");
   }
 
   @Override

@@ -19,6 +19,7 @@ import org.raftbroker.server.access.Access;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.Strangers;
 import org.raftbroker.tls.Holder;
 
 /** Starts a call only after its caller is known. Runs on event loops and never blocks. */
@@ -26,11 +27,14 @@ record Authentication(
     Access access,
     ClientCertificates certificates,
     ConnectionLimit connections,
+    Strangers strangers,
     EventLoops loops,
     RequestObserver observer)
     implements ServerInterceptor {
   private static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
+  private static final Metadata.Key<String> FORWARDED_FOR =
+      Metadata.Key.of("x-forwarded-for", Metadata.ASCII_STRING_MARSHALLER);
   private static final Context.Key<Caller> CALLER = Context.key("raftbroker-caller");
 
   /** Returns the caller, while a handler starts its call. */
@@ -53,6 +57,25 @@ record Authentication(
     return waiting;
   }
 
+  /** Returns the same check, which also admits a proxy that calls for itself. */
+  ServerInterceptor orProxy() {
+    return new ServerInterceptor() {
+      @Override
+      public <Q, A> ServerCall.Listener<Q> interceptCall(
+          ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
+        Holder direct = ClientCertificates.ofConnection(call);
+        // Envoy adds this header to the calls of its clients.
+        boolean isOwn =
+            direct != null
+                && direct.kind() == Holder.Kind.PROXY
+                && !headers.containsKey(FORWARDED_FOR);
+        return isOwn
+            ? next.startCall(call, headers)
+            : Authentication.this.interceptCall(call, headers, next);
+      }
+    };
+  }
+
   private CompletableFuture<Caller> authenticate(ServerCall<?, ?> call, Metadata headers) {
     String authorization = headers.get(AUTHORIZATION);
     if (authorization != null) {
@@ -60,7 +83,8 @@ record Authentication(
     }
     try {
       Holder direct = ClientCertificates.ofConnection(call);
-      if (direct != null && access.hasExpired(direct)) {
+      // A proxy is checked only when it connects, like a node's calls to another.
+      if (direct != null && direct.kind() != Holder.Kind.PROXY && access.hasExpired(direct)) {
         // Only a new handshake can present a renewed certificate.
         connections.close(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         throw new BrokerException(
@@ -86,6 +110,7 @@ record Authentication(
       ErrorStatus.of(refusal).end(call, observer);
       return new ServerCall.Listener<>() {};
     }
+    strangers.admit(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
     Context before = known.attach();
     try {
       return next.startCall(call, headers);

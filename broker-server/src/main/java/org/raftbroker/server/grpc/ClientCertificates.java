@@ -15,6 +15,7 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.server.transport.Strangers;
 import org.raftbroker.tls.Holder;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.Pem;
@@ -37,13 +38,15 @@ final class ClientCertificates extends ServerTransportFilter {
   private static final int MAX_REMEMBERED = 1_000;
 
   private final @Nullable NodeCertificates certificates;
+  private final Strangers strangers;
   private final Cache<String, Holder> forwarded =
       CacheBuilder.newBuilder()
           .maximumSize(MAX_REMEMBERED)
           .expireAfterWrite(Duration.ofMinutes(1))
           .build();
 
-  ClientCertificates(@Nullable NodeCertificates certificates) {
+  ClientCertificates(@Nullable NodeCertificates certificates, Strangers strangers) {
+    this.strangers = strangers;
     this.certificates = certificates;
   }
 
@@ -52,7 +55,11 @@ final class ClientCertificates extends ServerTransportFilter {
     SSLSession session = connection.get(Grpc.TRANSPORT_ATTR_SSL_SESSION);
     try {
       Holder holder = certificates == null || session == null ? null : certificates.holder(session);
-      return holder == null ? connection : connection.toBuilder().set(HOLDER, holder).build();
+      if (holder == null) {
+        return connection;
+      }
+      strangers.admit(connection.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
+      return connection.toBuilder().set(HOLDER, holder).build();
     } catch (CertificateException e) {
       log.atDebug()
           .setCause(e)

@@ -9,6 +9,7 @@ import io.grpc.protobuf.services.HealthStatusManager;
 import io.grpc.protobuf.services.ProtoReflectionService;
 import io.grpc.protobuf.services.ProtoReflectionServiceV1;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -25,6 +26,7 @@ import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
+import org.raftbroker.server.transport.Strangers;
 import org.raftbroker.tls.NodeCertificates;
 
 /**
@@ -68,20 +70,26 @@ public final class GrpcServer {
       RequestObserver observer) {
     this.broker = broker;
     NodeCertificates certificates = credentials.node().certificates();
-    ClientCertificates ofClients = new ClientCertificates(certificates);
-    Authentication clients = new Authentication(access, ofClients, connections, loops, observer);
+    Strangers strangers = new Strangers();
+    ChannelHandler[] ofPort =
+        certificates == null
+            ? new ChannelHandler[] {connections}
+            : new ChannelHandler[] {connections, strangers};
+    ClientCertificates ofClients = new ClientCertificates(certificates, strangers);
+    Authentication clients =
+        new Authentication(access, ofClients, connections, strangers, loops, observer);
     PeersOnly nodes = new PeersOnly(credentials, observer);
     NettyServerBuilder builder =
         loops
             .serve(
                 NettyServerBuilder.forAddress(new InetSocketAddress(listen.host(), listen.port())),
-                connections)
+                ofPort)
             .addService(ServerInterceptors.intercept(broker.definition(), clients))
             .addService(
                 ServerInterceptors.intercept(admin.definition(limits, loops, observer), clients))
             .addService(ServerInterceptors.intercept(peers.definition(), nodes))
             .addService(ServerInterceptors.intercept(cluster, nodes))
-            .addService(health.getHealthService())
+            .addService(ServerInterceptors.intercept(health.getHealthService(), clients.orProxy()))
             .addService(
                 ServerInterceptors.intercept(ProtoReflectionServiceV1.newInstance(), clients))
             .addService(ServerInterceptors.intercept(reflectionForOlderTools(), clients))

@@ -160,7 +160,13 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   public synchronized void close(@Nullable SocketAddress client) {
     for (Channel connection : open) {
       if (Objects.equals(connection.remoteAddress(), client)) {
-        connection.eventLoop().execute(connection::close);
+        // Later, so that the answer to the current call goes first.
+        connection
+            .eventLoop()
+            .execute(
+                () -> {
+                  var unused = connection.close();
+                });
       }
     }
   }

@@ -4,6 +4,7 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.NettyServerBuilder;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFactory;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -53,13 +54,13 @@ public final class EventLoops {
     this.clientChannel = epoll ? EpollSocketChannel.class : NioSocketChannel.class;
   }
 
-  /** Makes a server's handlers run on these loops. */
-  public NettyServerBuilder serve(NettyServerBuilder server, ConnectionLimit connections) {
+  /** Makes a server's handlers run on these loops; {@code ofPort} see each new connection. */
+  public NettyServerBuilder serve(NettyServerBuilder server, ChannelHandler... ofPort) {
     return server
         .channelFactory(
             () -> {
               ServerChannel port = serverChannel.newChannel();
-              port.pipeline().addLast(connections);
+              port.pipeline().addLast(ofPort);
               return port;
             })
         .bossEventLoopGroup(group)

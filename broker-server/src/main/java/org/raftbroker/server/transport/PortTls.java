@@ -12,9 +12,6 @@ import org.raftbroker.tls.NodeCredentials;
 
 /** TLS for the gRPC and HTTP ports, and for connections to them. */
 public final class PortTls {
-  /** A resumed session keeps the certificates of its first handshake, even after their renewal. */
-  private static final int SESSION_SECONDS = 1;
-
   private PortTls() {}
 
   /** Returns the context of the gRPC port. A client with a token needs no certificate. */
@@ -60,7 +57,7 @@ public final class PortTls {
 
   private static SslContext build(SslContextBuilder context) {
     try {
-      return context.protocols("TLSv1.3", "TLSv1.2").sessionTimeout(SESSION_SECONDS).build();
+      return context.protocols("TLSv1.3", "TLSv1.2").build();
     } catch (SSLException e) {
       throw new IllegalStateException("TLS is not available", e);
     }

@@ -49,7 +49,10 @@ class ComposeFileTest {
             (name, service) -> {
               NodeConfig config = config(service);
 
-              assertThat(config.warnings()).isEmpty();
+              assertThat(config.warnings())
+                  .singleElement()
+                  .asString()
+                  .startsWith("security.insecure");
               assertThat(config.self().id()).isEqualTo(name);
               assertThat(config.cluster().members())
                   .extracting(Member::id)

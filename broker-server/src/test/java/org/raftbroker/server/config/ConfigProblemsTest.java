@@ -57,7 +57,7 @@ class ConfigProblemsTest {
         file(
             "section unlike any",
             GOOD + "kafka: {brokers: 3}\n",
-            "line 11: unknown key kafka; known sections: cluster, node, listen, membership,"
+            "line 11: unknown key kafka; known sections: cluster, node, listen, security, membership,"
                 + " groupCommit, raft, store, archive, cassandra, postgres, delivery, limits,"
                 + " placement, http, tracing, shutdown"),
         file(
@@ -338,8 +338,8 @@ class ConfigProblemsTest {
             "line 1: not YAML: character U+0001 is not allowed"),
         file(
             "secret that is YAML's alias",
-            GOOD.replace("  name:", "  secret: *hush\n  name:"),
-            "line 2: cluster.secret begins with *, which means an alias in YAML; quote it, or write"
+            "postgres:\n  password: *hush\n" + GOOD,
+            "line 2: postgres.password begins with *, which means an alias in YAML; quote it, or write"
                 + " the value out"));
   }
 

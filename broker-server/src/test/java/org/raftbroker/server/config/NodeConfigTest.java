@@ -308,10 +308,10 @@ class NodeConfigTest {
 
   @Test
   void anEvenNumberOfReplicasIsAllowedWithAWarning() throws IOException {
-    NodeConfig two = load(members("10.0.0.1", "10.0.0.2"), Map.of());
+    NodeConfig two = load(members("127.0.0.1", "127.0.0.2"), Map.of());
     NodeConfig four =
         load(
-            members("10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5"),
+            members("127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.5"),
             Map.of("BROKER_CLUSTER_REPLICAS", "4"));
 
     assertThat(four.warnings())
