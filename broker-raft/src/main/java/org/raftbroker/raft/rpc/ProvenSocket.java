@@ -8,6 +8,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.Socket;
 import java.net.SocketAddress;
+import java.nio.charset.StandardCharsets;
 import java.security.cert.CertificateException;
 import java.util.Objects;
 import javax.net.ssl.SSLSocket;
@@ -28,6 +29,8 @@ public final class ProvenSocket extends Socket {
 
   /** Without a buffer, TLS needs two system calls for each record. */
   private static final int BUFFER_BYTES = 32 << 10;
+
+  private static final int MAX_NAME_BYTES = 255;
 
   private final NodeCredentials own;
 
@@ -61,7 +64,7 @@ public final class ProvenSocket extends Socket {
     if (isClient) {
       sendName();
     }
-    String id = own.idIn(new DataInputStream(getInputStream()).readUTF());
+    String id = own.idIn(readName());
     if (id == null) {
       throw new IOException("it is not of the cluster " + own.cluster() + " (cluster.name)");
     }
@@ -74,6 +77,18 @@ public final class ProvenSocket extends Socket {
     }
     peerId = id;
     setSoTimeout(timeoutBefore);
+  }
+
+  /**
+   * Refuses other protocols by their first bytes, so that a client at the wrong port need not wait.
+   */
+  private String readName() throws IOException {
+    int length = new DataInputStream(getInputStream()).readUnsignedShort();
+    if (length > MAX_NAME_BYTES) {
+      throw new IOException(
+          "it uses another protocol, or only one of the two ends has certificates");
+    }
+    return new String(getInputStream().readNBytes(length), StandardCharsets.US_ASCII);
   }
 
   private void sendName() throws IOException {

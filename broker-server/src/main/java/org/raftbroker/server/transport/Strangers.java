@@ -2,6 +2,7 @@ package org.raftbroker.server.transport;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -85,7 +86,7 @@ public final class Strangers extends ChannelInboundHandlerAdapter {
    * Counts the bytes that one connection has sent, and its open calls. Only touched on its event
    * loop.
    */
-  private final class Meter extends ChannelInboundHandlerAdapter {
+  private final class Meter extends ChannelDuplexHandler {
     private final Channel connection;
     private long received;
 
@@ -113,13 +114,25 @@ public final class Strangers extends ChannelInboundHandlerAdapter {
     public void channelRead(ChannelHandlerContext context, Object data) {
       received += ((ByteBuf) data).readableBytes();
       context.fireChannelRead(data);
-      Http2ConnectionHandler http2 = connection.pipeline().get(Http2ConnectionHandler.class);
-      long calls = http2 == null ? 0 : http2.connection().numActiveStreams();
-      if (!update(connection, CONNECTION_BYTES + received + calls * CALL_BYTES)) {
+      if (!count()) {
         connection.pipeline().remove(this);
-      } else if (!connection.isWritable()) {
+      }
+    }
+
+    /** Counts again, because calls that arrive with the handshake begin only after their read. */
+    @Override
+    public void flush(ChannelHandlerContext context) {
+      context.flush();
+      count();
+    }
+
+    private boolean count() {
+      if (!connection.isWritable()) {
         cut(connection); // it does not read its refusals
       }
+      Http2ConnectionHandler http2 = connection.pipeline().get(Http2ConnectionHandler.class);
+      long calls = http2 == null ? 0 : http2.connection().numActiveStreams();
+      return update(connection, CONNECTION_BYTES + received + calls * CALL_BYTES);
     }
   }
 }

@@ -125,6 +125,7 @@ export class Watch {
         this.say(`Watching from id ${count(this.nextId)}.`);
         for await (const event of events("watch", {subject: this.subject, fromId: this.nextId}, signal)) {
           if (event.name === "message") this.take(event.data);
+          else if (event.data.reason === "NOT_PERMITTED") return this.stop(`Cannot watch: ${event.data.message}.`);
           else if (event.data.reason !== "TIME_OVER") {
             this.say(`Interrupted: ${event.data.message}.`);
             patience = AGAIN_MILLIS;
