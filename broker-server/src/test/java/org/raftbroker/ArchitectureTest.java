@@ -29,6 +29,8 @@ final class ArchitectureTest {
   private static final String ROOT = "org.raftbroker.";
   private static final String PROTOBUF = "com.google.protobuf..";
   private static final String PUBLIC_CONTRACT = "org.raftbroker.proto";
+  private static final String ADMIN_CONTRACT = "org.raftbroker.proto.admin";
+  private static final String LOG_FORMAT = "org.raftbroker.proto.log";
   private static final String GRPC = "io.grpc..";
   private static final String RICH_ERRORS = "com.google.rpc..";
   private static final String GUAVA = "com.google.common..";
@@ -40,17 +42,29 @@ final class ArchitectureTest {
 
   // --- broker-storage
 
-  @ArchTest static final ArchRule message = mayKnow("message", PROTOBUF, PUBLIC_CONTRACT);
+  @ArchTest
+  static final ArchRule message =
+      mayKnow("message", PROTOBUF, PUBLIC_CONTRACT, "org.raftbroker.proto.peer");
+
+  @ArchTest static final ArchRule group = mayKnow("group", PROTOBUF, ADMIN_CONTRACT, LOG_FORMAT);
 
   @ArchTest static final ArchRule config = mayKnow("config");
 
   @ArchTest static final ArchRule tls = mayKnow("tls", "javax.net.ssl..");
 
-  @ArchTest static final ArchRule storage = mayKnow("storage");
+  @ArchTest static final ArchRule storage = mayKnow("storage", ours("group"), ADMIN_CONTRACT);
 
   @ArchTest
   static final ArchRule rocksdb =
-      mayKnow("storage.rocksdb", ours("storage"), PROTOBUF, LOGGING, "org.rocksdb..");
+      mayKnow(
+          "storage.rocksdb",
+          ours("storage"),
+          ours("group"),
+          ADMIN_CONTRACT,
+          LOG_FORMAT,
+          PROTOBUF,
+          LOGGING,
+          "org.rocksdb..");
 
   @ArchTest
   static final ArchRule onlyOnePackageKnowsRocksDb = onlyIn("storage.rocksdb", "org.rocksdb..");
@@ -87,7 +101,7 @@ final class ArchitectureTest {
   /** Of the stores, this package knows only values: remembered answers and adopted subjects. */
   @ArchTest
   static final ArchRule command =
-      mayKnow("raft.command", ours("storage"), PROTOBUF, "org.raftbroker.proto.log");
+      mayKnow("raft.command", ours("storage"), ours("group"), PROTOBUF, ADMIN_CONTRACT, LOG_FORMAT);
 
   @ArchTest
   static final ArchRule placement =
@@ -97,7 +111,13 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule apply =
-      mayKnow("raft.apply", ours("raft.command"), ours("storage"), PROTOBUF);
+      mayKnow(
+          "raft.apply",
+          ours("raft.command"),
+          ours("storage"),
+          ours("group"),
+          ADMIN_CONTRACT,
+          PROTOBUF);
 
   /**
    * The same view and entry must give the same answer: no disk, clock, threads, log or randomness.
@@ -150,6 +170,8 @@ final class ArchitectureTest {
       mayKnow(
           "raft.ratis",
           ours("raft.placement"),
+          ours("group"),
+          ADMIN_CONTRACT,
           ours("raft.rpc"),
           ours("raft"),
           ours("raft.command"),
@@ -213,6 +235,45 @@ final class ArchitectureTest {
           .resideInAnyPackage(GRPC, NETTY, "org.raftbroker.proto..");
 
   @ArchTest
+  static final ArchRule wildcard =
+      mayKnow(
+          "server.wildcard",
+          ours("server.delivery"),
+          ours("raft"),
+          ours("storage"),
+          "org.raftbroker.proto..",
+          PROTOBUF,
+          LOGGING);
+
+  /** It works with the frames that nodes exchange, but knows no transport. */
+  @ArchTest
+  static final ArchRule dispatch =
+      mayKnow(
+          "server.dispatch",
+          ours("group"),
+          ours("raft"),
+          ours("raft.command"),
+          ours("storage"),
+          "org.raftbroker.proto..",
+          PROTOBUF,
+          LOGGING);
+
+  @ArchTest
+  static final ArchRule groups =
+      mayKnow(
+          "server.group",
+          ours("server.dispatch"),
+          ours("server.peer"),
+          ours("server.transport"),
+          ours("group"),
+          ours("raft"),
+          ours("raft.command"),
+          "org.raftbroker.proto..",
+          NETTY,
+          PROTOBUF,
+          LOGGING);
+
+  @ArchTest
   static final ArchRule transport =
       mayKnow(
           "server.transport",
@@ -228,6 +289,8 @@ final class ArchitectureTest {
       mayKnow(
           "server.peer",
           ours("server.transport"),
+          ours("server.dispatch"),
+          ours("server.wildcard"),
           ours("server.delivery"),
           ours("server.membership"),
           ours("raft"),
@@ -286,6 +349,10 @@ final class ArchitectureTest {
       mayKnow(
           "server.grpc",
           ours("server.access"),
+          ours("server.group"),
+          ours("server.wildcard"),
+          ours("group"),
+          "org.raftbroker.proto.peer",
           ours("server.policy"),
           ours("server.quota"),
           "org.raftbroker.proto.cluster",
@@ -364,6 +431,7 @@ final class ArchitectureTest {
       mayKnow(
           "server.metrics",
           ours("server.delivery"),
+          ours("server.dispatch"),
           ours("server.grpc"),
           ours("server.membership"),
           ours("raft"),
@@ -431,6 +499,7 @@ final class ArchitectureTest {
           .resideInAnyPackage(
               Stream.of(
                       "message",
+                      "group",
                       "config",
                       "tls",
                       "storage",
@@ -449,6 +518,9 @@ final class ArchitectureTest {
                       "server.membership.kubernetes",
                       "server.membership.serf",
                       "server.delivery",
+                      "server.wildcard",
+                      "server.dispatch",
+                      "server.group",
                       "server.transport",
                       "server.peer",
                       "server.cluster",

@@ -27,4 +27,30 @@ public interface ApplyListener {
    * Any thread; must not block or throw.
    */
   void onReplicaChanged(int shard);
+
+  /** Returns a listener that notifies these, in this order. */
+  static ApplyListener all(ApplyListener... listeners) {
+    return new ApplyListener() {
+      @Override
+      public void onApplied(int shard, List<StoredMessage> messages) {
+        for (ApplyListener listener : listeners) {
+          listener.onApplied(shard, messages);
+        }
+      }
+
+      @Override
+      public void onSkippedAhead(int shard) {
+        for (ApplyListener listener : listeners) {
+          listener.onSkippedAhead(shard);
+        }
+      }
+
+      @Override
+      public void onReplicaChanged(int shard) {
+        for (ApplyListener listener : listeners) {
+          listener.onReplicaChanged(shard);
+        }
+      }
+    };
+  }
 }

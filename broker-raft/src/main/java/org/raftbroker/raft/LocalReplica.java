@@ -257,7 +257,8 @@ final class LocalReplica implements ShardQueries {
     return readBarrier().thenCompose(done -> fromDisk(() -> firstIdNow(subject, timeMillis)));
   }
 
-  private CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
+  /** Searches on the calling thread, in what the replica has applied. */
+  CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
     long archivedId = reader.archivedId(subject);
     return archivedId == 0 || isFirstInStoreBefore(subject, archivedId, timeMillis)

@@ -320,6 +320,13 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
+  public void doubtLeader(String memberId) {
+    if (!replica.serves()) {
+      var unused = leaders.forward(memberId, List.of());
+    }
+  }
+
+  @Override
   public boolean isInTouch() {
     return replica.serves() && log.leaderId() != null;
   }
@@ -334,7 +341,27 @@ public final class ReplicatedShard implements Shard {
     return local;
   }
 
-  /** Returns what this node's replica has applied; for its maintenance, not for clients. */
+  /**
+   * Reads as {@link ShardQueries#read} does, but only this node's replica, on the calling thread.
+   * The future is complete unless the archive has the messages.
+   *
+   * @throws StoreException if the replica cannot be read
+   */
+  public CompletableFuture<MessageRun> readHere(Subject subject, long fromId, int maxBytes) {
+    return local.readNow(subject, fromId, maxBytes);
+  }
+
+  /**
+   * Finds the first id at or after a time in what this node's replica has applied; works like
+   * {@link #readHere}.
+   */
+  public CompletableFuture<Long> firstIdHere(Subject subject, long timeMillis) {
+    return timeMillis == 0
+        ? CompletableFuture.completedFuture(1L)
+        : local.firstIdNow(subject, timeMillis);
+  }
+
+  /** Returns what this node's replica has applied. */
   public ShardReader reader() {
     return reader;
   }

@@ -101,6 +101,12 @@ public interface Shard extends ShardQueries {
   /** Returns the member that leads the shard, as far as this node knows; null while unknown. */
   @Nullable String leaderId();
 
+  /**
+   * Checks in the background whether a member still leads. Needed only without a replica, which
+   * would notice by itself.
+   */
+  default void doubtLeader(String memberId) {}
+
   /** Returns whether this node's replica serves and knows a leader. */
   boolean isInTouch();
 

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
@@ -30,6 +31,9 @@ import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.console.Console;
 import org.raftbroker.server.console.OwnNode;
 import org.raftbroker.server.delivery.CursorDelivery;
+import org.raftbroker.server.dispatch.Dispatchers;
+import org.raftbroker.server.group.Groups;
+import org.raftbroker.server.group.Leaders;
 import org.raftbroker.server.grpc.AccessAdmin;
 import org.raftbroker.server.grpc.AdminService;
 import org.raftbroker.server.grpc.BrokerService;
@@ -49,11 +53,14 @@ import org.raftbroker.server.peer.PeerConfig;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerFeeds;
+import org.raftbroker.server.peer.PeerMatches;
 import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.tracing.Tracing;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
+import org.raftbroker.server.wildcard.Matches;
+import org.raftbroker.server.wildcard.Wildcards;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.tls.NodeCertificates;
@@ -85,6 +92,11 @@ public final class BrokerNode {
   private final RatisNode ratis;
   private final PeerFeeds feeds;
   private final CursorDelivery delivery;
+  private final Matches matches;
+  private final Wildcards wildcards;
+  private final Dispatchers dispatchers;
+  private final Groups groups;
+  private final ApplyListener applied;
   private final ControlPlane controlPlane;
   private final Security security;
   private final PeerService peerService;
@@ -149,15 +161,23 @@ public final class BrokerNode {
     catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(map, shard));
     feeds = new PeerFeeds(directory, peers, loops);
     delivery = new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, metrics);
-    controlPlane = new ControlPlane(config, map, ratis, peers, membership, delivery);
+    matches = new Matches(ratis.replicatedShards());
+    wildcards =
+        new Wildcards(ratis.shards(), matches, new PeerMatches(directory, peers), clock, metrics);
+    dispatchers = new Dispatchers(ratis.replicatedShards(), clock);
+    groups = new Groups(new Leaders(self.id(), ratis.shards(), dispatchers, peers, loops), clock);
+    applied = ApplyListener.all(delivery, dispatchers, matches);
+    controlPlane = new ControlPlane(config, map, ratis, peers, membership, applied);
     security = new Security(config.security(), own, controlPlane.editor(), ratis.shards(), clock);
-    PeerBroadcast broadcast = new PeerBroadcast(delivery, peers, clock);
+    PeerBroadcast broadcast = new PeerBroadcast(delivery, wildcards, peers, clock);
     peerService =
         new PeerService(
             ratis.forwardedSubmissions(),
             ratis.replicatedShards().stream().map(ReplicatedShard::local).toList(),
             ratis.shards(),
             broadcast,
+            dispatchers,
+            matches,
             loops);
     tracing =
         config
@@ -171,6 +191,7 @@ public final class BrokerNode {
             ratis.shards(),
             delivery,
             broadcast,
+            groups,
             config.limits(),
             security.quotas,
             loops,
@@ -183,6 +204,7 @@ public final class BrokerNode {
             ratis.shards(),
             new ClusterAdmin(map, controlPlane.editor()),
             new AccessAdmin(security.policy, peers),
+            groups,
             security.quotas,
             delivery,
             () -> readiness().ready(),
@@ -212,6 +234,8 @@ public final class BrokerNode {
                 : new HttpSecurity(PortTls.http(certificates), security.access));
     metrics.watch(ratis.shards());
     metrics.watch(delivery);
+    metrics.watch(dispatchers);
+    metrics.watchPatterns(wildcards::subscriptions);
     metrics.watch(membership);
     metrics.watch(config.node().dataDir());
     metrics.watchClock(clock::skewMillis);
@@ -270,11 +294,13 @@ public final class BrokerNode {
   public void start() throws IOException {
     http.start();
     clock.start();
-    ratis.start(delivery);
+    ratis.start(applied);
     if (sharedStorage != null) {
       sharedStorage.start(ratis.replicatedShards(), recoverFromArchive, clock::millis, metrics);
     }
     delivery.start();
+    dispatchers.start();
+    groups.startRepairs();
     grpc.start();
     // Waits some seconds for other nodes if they are starting too. Shards elect leaders meanwhile.
     membership.start();
@@ -387,6 +413,10 @@ public final class BrokerNode {
         new BrokerException(
             Reason.SHUTTING_DOWN,
             "this node is stopping; resume at another node after the last id received"));
+    wildcards.endAll(
+        new BrokerException(
+            Reason.SHUTTING_DOWN,
+            "this node is stopping; resume at another node from the last position"));
     peerService.endStreams();
     if (!grpc.close(Duration.ofNanos(Math.max(0, deadline - System.nanoTime())))) {
       log.atWarn().log("some calls were still running after shutdown.timeout and were cancelled");
@@ -398,6 +428,8 @@ public final class BrokerNode {
       console.close();
     }
     ratis.drain(Duration.ofSeconds(1));
+    dispatchers.close();
+    matches.close();
     feeds.close();
     peers.close();
     ratis.close();

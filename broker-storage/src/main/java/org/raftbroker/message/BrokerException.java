@@ -2,7 +2,9 @@ package org.raftbroker.message;
 
 import java.util.Map;
 import java.util.concurrent.CompletionException;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.peer.RefusalAnswer;
 
 /**
  * A refusal that the client receives: a reason for programs, a message for people that names the
@@ -36,6 +38,41 @@ public final class BrokerException extends RuntimeException {
   public static @Nullable Reason reasonOf(Throwable failure) {
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
     return cause instanceof BrokerException refusal ? refusal.reason : null;
+  }
+
+  /**
+   * Returns the refusal that another node has sent. A reason of a newer version counts as an
+   * outage.
+   */
+  public static BrokerException of(RefusalAnswer proto) {
+    return new BrokerException(
+        Stream.of(Reason.values())
+            .filter(known -> known.name().equals(proto.getReason()))
+            .findFirst()
+            .orElse(Reason.NO_QUORUM),
+        proto.getText());
+  }
+
+  /**
+   * Returns the failure of a future as a refusal; one with another cause gets the reason {@code
+   * otherwise}.
+   */
+  public static BrokerException of(Throwable failure, Reason otherwise) {
+    Throwable cause =
+        failure instanceof CompletionException && failure.getCause() != null
+            ? failure.getCause()
+            : failure;
+    return cause instanceof BrokerException refusal
+        ? refusal
+        : new BrokerException(otherwise, cause.getMessage() + "; retry later");
+  }
+
+  /** Returns this refusal for another node, without its metadata. */
+  public RefusalAnswer toProto() {
+    return RefusalAnswer.newBuilder()
+        .setReason(reason.name())
+        .setText(String.valueOf(getMessage()))
+        .build();
   }
 
   /**

@@ -63,6 +63,13 @@ public final class MessageFrame {
     if (checksum != 0) {
       size += CodedOutputStream.computeFixed32Size(MessageResponse.CHECKSUM_FIELD_NUMBER, checksum);
     }
+    long deliverAtMillis =
+        message.deliverAfterMillis() == 0 ? 0 : publishedAtMillis + message.deliverAfterMillis();
+    if (deliverAtMillis != 0) {
+      size +=
+          CodedOutputStream.computeInt64Size(
+              MessageResponse.DELIVER_AT_MILLIS_FIELD_NUMBER, deliverAtMillis);
+    }
     byte[] frame = new byte[size];
     CodedOutputStream out = CodedOutputStream.newInstance(frame);
     try {
@@ -86,6 +93,9 @@ public final class MessageFrame {
       }
       if (checksum != 0) {
         out.writeFixed32(MessageResponse.CHECKSUM_FIELD_NUMBER, checksum);
+      }
+      if (deliverAtMillis != 0) {
+        out.writeInt64(MessageResponse.DELIVER_AT_MILLIS_FIELD_NUMBER, deliverAtMillis);
       }
       out.checkNoSpaceLeft();
     } catch (IOException e) {
@@ -114,6 +124,27 @@ public final class MessageFrame {
   /** Returns when the message expires; 0 for never. */
   public static long expiresAtMillis(byte[] frame) {
     return int64(frame, MessageResponse.EXPIRES_AT_MILLIS_FIELD_NUMBER);
+  }
+
+  /** Returns when groups may deliver the message; 0 for at once. */
+  public static long deliverAtMillis(byte[] frame) {
+    return int64(frame, MessageResponse.DELIVER_AT_MILLIS_FIELD_NUMBER);
+  }
+
+  /** Returns a copy of a frame with the position of a pattern's subscription. */
+  public static byte[] withPosition(ByteString frame, ByteString position) {
+    return frame
+        .concat(MessageResponse.newBuilder().setPosition(position).build().toByteString())
+        .toByteArray();
+  }
+
+  /** Returns all fields of a frame. */
+  public static MessageResponse decode(byte[] frame) {
+    try {
+      return MessageResponse.parseFrom(frame);
+    } catch (IOException e) {
+      throw notAMessage(e);
+    }
   }
 
   /** Returns the id of the previous message on its subject; 0 for the first. */

@@ -9,19 +9,34 @@ import org.jspecify.annotations.Nullable;
  *
  * @param expirationSeconds counted from the leader's acceptance; 0: never expires
  * @param idempotency how a repeated publish is recognised; null if it is not
+ * @param expectedLastId the head that its subject must have; {@link #ANY_HEAD} for any
+ * @param deliverAfterMillis for how long groups hold it back, counted from the leader's acceptance
  */
 public record NewMessage(
     Subject subject,
     ByteString body,
     int expirationSeconds,
     Map<String, String> headers,
-    @Nullable Idempotency idempotency) {
+    @Nullable Idempotency idempotency,
+    long expectedLastId,
+    long deliverAfterMillis) {
+  public static final long ANY_HEAD = -1;
 
   /** The largest body that any configuration of a node allows. */
   public static final int MAX_BODY_BYTES = 8 << 20;
 
   public NewMessage {
     headers = Map.copyOf(headers);
+  }
+
+  /** Creates a message without a condition and a delay. */
+  public NewMessage(
+      Subject subject,
+      ByteString body,
+      int expirationSeconds,
+      Map<String, String> headers,
+      @Nullable Idempotency idempotency) {
+    this(subject, body, expirationSeconds, headers, idempotency, ANY_HEAD, 0);
   }
 
   /** A char of a Java string takes at most this many bytes in UTF-8. */

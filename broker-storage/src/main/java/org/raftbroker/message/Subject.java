@@ -1,6 +1,7 @@
 package org.raftbroker.message;
 
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The name of a sequence of messages: 1 to {@value #MAX_BYTES} bytes of UTF-8, tokens joined by
@@ -51,7 +52,7 @@ public final class Subject implements Comparable<Subject> {
   }
 
   @Override
-  public boolean equals(Object other) {
+  public boolean equals(@Nullable Object other) {
     return other instanceof Subject that && name.equals(that.name);
   }
 

@@ -1,5 +1,9 @@
 package org.raftbroker.message;
 
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
 /**
  * A set of subjects, written like a subject. The token {@code *} stands for any one token; {@code
  * >} as the last token stands for one or more. Valid by construction.
@@ -59,9 +63,34 @@ public final class SubjectPattern {
     return at == name.length();
   }
 
+  public boolean matches(Subject subject) {
+    return covers(only(subject));
+  }
+
+  /** Returns whether a text has a wildcard, so that it cannot be a subject. */
+  public static boolean hasWildcard(String text) {
+    return text.indexOf('*') >= 0 || text.indexOf('>') >= 0;
+  }
+
+  /** Returns the fewest prefixes such that each given text begins with one of them, sorted. */
+  public static List<String> separate(Stream<String> prefixes) {
+    List<String> separate = new ArrayList<>();
+    prefixes
+        .sorted()
+        .forEachOrdered(
+            prefix -> {
+              if (separate.isEmpty() || !prefix.startsWith(separate.get(separate.size() - 1))) {
+                separate.add(prefix);
+              }
+            });
+    return separate;
+  }
+
   /** Returns the text before the first wildcard, with which all its subjects begin. */
   public String prefix() {
-    return text.replaceFirst("[*>].*", "");
+    int star = text.indexOf('*');
+    int end = star >= 0 ? star : text.indexOf('>');
+    return end < 0 ? text : text.substring(0, end);
   }
 
   @Override

@@ -39,7 +39,8 @@ public record Changes(
     List<BacklogRun> backlog,
     List<BacklogRun> archived,
     Retention retention,
-    @Nullable VersionedMap clusterMap) {
+    @Nullable VersionedMap clusterMap,
+    GroupChanges groups) {
 
   public Changes {
     subjects = Collections.unmodifiableMap(subjects); // Map.copyOf would lose the order

@@ -2,6 +2,7 @@ package org.raftbroker.storage;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
  * The result of applying one submission: the ids that it got. Remembered with the submission's
@@ -47,6 +48,21 @@ public final class Outcome {
 
   public long id(int position) {
     return ids[position];
+  }
+
+  /** Returns what stands in the place of the id of a message that expected another head. */
+  public static long unexpected(long head) {
+    return -1 - head;
+  }
+
+  /** Returns the head because of which a message was refused; empty if it was not. */
+  public OptionalLong unexpectedHead(int position) {
+    return ids[position] < 0 ? OptionalLong.of(-1 - ids[position]) : OptionalLong.empty();
+  }
+
+  /** Returns whether a message was refused, because of its key or its expected head. */
+  public boolean isRefused(int position) {
+    return ids[position] < 0 || isKeyReused(position);
   }
 
   public boolean isKeyReused(int position) {

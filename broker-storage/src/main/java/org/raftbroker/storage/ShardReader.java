@@ -1,10 +1,13 @@
 package org.raftbroker.storage;
 
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.admin.DeadLetter;
 
 /**
  * Reads what this replica has applied. Any thread; each call sees a consistent state that is at
@@ -15,7 +18,7 @@ import org.raftbroker.message.SubjectSettings;
  * <p>Every method throws {@link StoreException} if the disk fails or a checksum does not match;
  * nothing partial is returned.
  */
-public interface ShardReader {
+public interface ShardReader extends GroupView {
   /**
    * Returns the subject's highest id applied here; 0 if none. Never touches the disk for a recently
    * used subject.
@@ -127,6 +130,23 @@ public interface ShardReader {
 
   /** Returns whether anything has expired, or is unreadable after a purge or a limit. */
   boolean hasRemovable(long nowMillis);
+
+  /** Returns groups by name, after {@code afterName}. */
+  List<Group> groups(String afterName, int limit);
+
+  /** Returns dead letters without bodies and headers, by subject and id, after the given ones. */
+  List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);
+
+  /** Returns the position after the last applied entry. Never touches the disk. */
+  JournalPosition journalEnd();
+
+  /**
+   * Returns the next part of the journal, in whole entries.
+   *
+   * @param maxRuns stop after the entry with which so many runs were wanted
+   * @return null if the journal no longer reaches back to {@code from}
+   */
+  @Nullable JournalPage journal(JournalPosition from, Predicate<Subject> wanted, int maxRuns);
 
   /** Returned if the answer is not in memory. */
   StoredMessage NOT_IN_MEMORY = new StoredMessage(new Subject("not.in.memory"), 0, 0, new byte[0]);

@@ -10,7 +10,7 @@ import org.raftbroker.message.SubjectSettings;
  * The state of a shard as the next entry finds it. Read on the shard's apply thread, between two
  * writes. All results depend only on the entries applied so far, so every replica gets the same.
  */
-public interface ShardView {
+public interface ShardView extends GroupView {
   /** Returns the highest leader time of all applied entries; 0 before the first. */
   long lastTimeMillis();
 

@@ -18,6 +18,7 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
@@ -28,6 +29,7 @@ import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.Entry;
@@ -87,6 +89,7 @@ public final class Applier {
   private final Set<Subject> removals = new LinkedHashSet<>();
   private final List<RemovedRun> removed = new ArrayList<>();
   private final Map<Subject, Long> aging = new LinkedHashMap<>();
+  private final GroupRules groups;
   private long lastSubjectNumber;
   private @Nullable VersionedMap clusterMap;
 
@@ -98,6 +101,7 @@ public final class Applier {
     this.lastSubjectNumber = view.lastSubjectNumber();
     this.backlog = new Backlog(view, entry.logIndex());
     this.limits = new SubjectLimits(view, this::newRuns);
+    this.groups = new GroupRules(view, nowMillis, this::append);
   }
 
   public static Applied apply(ShardView view, Entry entry) {
@@ -126,7 +130,8 @@ public final class Applier {
             backlog.added(),
             backlog.archived,
             new Changes.Retention(newSettings, limits.marks, removals(), removed, aging),
-            clusterMap);
+            clusterMap,
+            groups.changes());
     return new Applied(changes, outcomes);
   }
 
@@ -177,6 +182,12 @@ public final class Applier {
     }
     if (command instanceof CommandBatch batch) {
       return Outcome.joined(batch.commands().stream().map(this::apply).toList());
+    }
+    if (command instanceof AdvanceGroup advance) {
+      return new Outcome(groups.advance(advance), new int[0]);
+    }
+    if (command instanceof ReplaceGroup replace) {
+      return answer(groups.replace(replace) ? 1 : 0);
     }
     if (command instanceof ReserveIds reserve) {
       return reserve(reserve);
@@ -239,6 +250,9 @@ public final class Applier {
       KeyState known = key(name);
       if (known == null) {
         ids[i] = append(message);
+        if (ids[i] < 0) {
+          continue; // refused: the key stays free
+        }
         long forgottenAt = nowMillis + Duration.ofSeconds(idempotency.windowSeconds()).toMillis();
         keys.put(
             name,
@@ -253,8 +267,16 @@ public final class Applier {
     return new Outcome(ids, reused.stream().mapToInt(Integer::intValue).toArray());
   }
 
+  /** Returns the message's id, or {@link Outcome#unexpected}. */
   private long append(NewMessage message) {
     Subject subject = message.subject();
+    if (message.expectedLastId() != NewMessage.ANY_HEAD) {
+      SubjectState known = known(subject);
+      long head = known == null ? 0 : known.lastId();
+      if (head != message.expectedLastId()) {
+        return Outcome.unexpected(head);
+      }
+    }
     SubjectState state = subject(subject).createdAt(nowMillis);
     SubjectSettings settings = settings(subject);
     long id = Math.incrementExact(state.lastId());

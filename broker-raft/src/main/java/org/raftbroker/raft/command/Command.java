@@ -2,6 +2,9 @@ package org.raftbroker.raft.command;
 
 import com.google.protobuf.ByteString;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
@@ -107,6 +110,33 @@ public sealed interface Command {
 
   /** Deletes a subject, but never reuses its ids. Returns the next one; 0 if it does not exist. */
   record DeleteSubject(Subject subject) implements SubjectCommand {}
+
+  /**
+   * Creates, changes or, with null, deletes the group that has revision {@code basedOnRevision}. A
+   * start after the log time becomes the log time. Returns 1; 0 if the group has another revision
+   * by now.
+   */
+  record ReplaceGroup(String name, long basedOnRevision, @Nullable Group group) implements Command {
+    @Override
+    public int weight() {
+      return 4 * OVERHEAD_BYTES + (group == null ? 0 : group.settings().getSerializedSize());
+    }
+  }
+
+  /**
+   * Applies steps to a group that still has this epoch. Returns one number for each step: 0 if it
+   * is refused, the new id if it resends, otherwise 1.
+   */
+  record AdvanceGroup(String name, long epoch, List<Step> steps) implements Command {
+    public AdvanceGroup {
+      steps = List.copyOf(steps);
+    }
+
+    @Override
+    public int weight() {
+      return 2 * OVERHEAD_BYTES + steps.stream().mapToInt(Step::weight).sum();
+    }
+  }
 
   /** Removes up to {@code maxRows} expired messages, expired keys, and unreadable messages each. */
   record Expire(int maxRows) implements Command {}

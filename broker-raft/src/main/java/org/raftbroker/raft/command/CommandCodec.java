@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.SettingsChange;
@@ -24,11 +26,14 @@ import org.raftbroker.proto.log.LogIdRun;
 import org.raftbroker.proto.log.LogMessage;
 import org.raftbroker.proto.log.LogOutcome;
 import org.raftbroker.proto.log.LogOutcomes;
+import org.raftbroker.proto.log.LogReplaceGroup;
 import org.raftbroker.proto.log.LogSettings;
+import org.raftbroker.proto.log.LogStep;
 import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.proto.log.LogSubmissions;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
@@ -39,6 +44,7 @@ import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
@@ -157,6 +163,14 @@ public final class CommandCodec {
           .getReplaceClusterMapBuilder()
           .setBasedOnVersion(replace.basedOnVersion())
           .setMap(replace.map());
+    } else if (command instanceof ReplaceGroup replace) {
+      proto.setReplaceGroup(toProto(replace));
+    } else if (command instanceof AdvanceGroup advance) {
+      proto
+          .getAdvanceGroupBuilder()
+          .setName(advance.name())
+          .setEpoch(advance.epoch())
+          .addAllSteps(advance.steps().stream().map(CommandCodec::toProto).toList());
     } else {
       throw new IllegalStateException("no encoding for " + command.getClass().getName());
     }
@@ -202,8 +216,66 @@ public final class CommandCodec {
         var replace = known(proto.getReplaceClusterMap());
         yield new ReplaceClusterMap(replace.getBasedOnVersion(), replace.getMap());
       }
+      case REPLACE_GROUP -> replaceGroup(proto.getReplaceGroup());
+      case ADVANCE_GROUP -> {
+        var advance = known(proto.getAdvanceGroup());
+        yield new AdvanceGroup(
+            advance.getName(),
+            advance.getEpoch(),
+            advance.getStepsList().stream().map(step -> step(known(step), subjects)).toList());
+      }
       case COMMAND_NOT_SET -> throw ofNewerVersion();
     };
+  }
+
+  public static LogReplaceGroup toProto(ReplaceGroup replace) {
+    var proto =
+        LogReplaceGroup.newBuilder()
+            .setName(replace.name())
+            .setBasedOnRevision(replace.basedOnRevision());
+    ifGiven(replace.group(), group -> proto.setGroup(group.toProto()));
+    return proto.build();
+  }
+
+  /** Decodes the command; throws if a newer version wrote it. */
+  public static ReplaceGroup replaceGroup(LogReplaceGroup proto) {
+    known(known(known(proto).getGroup()).getSettings());
+    return new ReplaceGroup(
+        proto.getName(),
+        proto.getBasedOnRevision(),
+        proto.hasGroup() ? Group.of(proto.getGroup()) : null);
+  }
+
+  public static LogStep toProto(Step step) {
+    var proto =
+        LogStep.newBuilder()
+            .setKind(LogStep.Kind.valueOf(step.kind().name()))
+            .setSubject(step.subject().name())
+            .setId(step.id())
+            .setAttempt(step.attempt())
+            .setUntil(step.until())
+            .setReason(step.reason());
+    ifGiven(step.deadLetter(), proto::setDeadLetter);
+    return proto.build();
+  }
+
+  /** Decodes a step; throws if a newer version wrote it. */
+  public static Step step(LogStep proto) {
+    return step(known(proto), new HashMap<>());
+  }
+
+  private static Step step(LogStep proto, Map<String, Subject> subjects) {
+    if (proto.getKind() == LogStep.Kind.UNRECOGNIZED) {
+      throw ofNewerVersion();
+    }
+    return new Step(
+        Step.Kind.valueOf(proto.getKind().name()),
+        subject(proto.getSubject(), subjects),
+        proto.getId(),
+        proto.getAttempt(),
+        proto.getUntil(),
+        proto.getReason(),
+        proto.hasDeadLetter() ? known(proto.getDeadLetter()) : null);
   }
 
   private static CommandBatch commandBatch(LogSubmissions proto, Map<String, Subject> subjects) {
@@ -337,7 +409,11 @@ public final class CommandCodec {
         LogMessage.newBuilder()
             .setSubject(message.subject().name())
             .setBody(message.body())
-            .setExpirationSeconds(message.expirationSeconds());
+            .setExpirationSeconds(message.expirationSeconds())
+            .setDeliverAfterMillis(message.deliverAfterMillis());
+    if (message.expectedLastId() != NewMessage.ANY_HEAD) {
+      proto.setExpectedLastId(message.expectedLastId());
+    }
     if (!message.headers().isEmpty()) {
       proto.putAllHeaders(message.headers());
     }
@@ -355,7 +431,9 @@ public final class CommandCodec {
         proto.getBody(),
         proto.getExpirationSeconds(),
         proto.getHeadersCount() == 0 ? Map.of() : proto.getHeadersMap(),
-        key.isEmpty() ? null : new Idempotency(key, proto.getIdempotencySeconds()));
+        key.isEmpty() ? null : new Idempotency(key, proto.getIdempotencySeconds()),
+        proto.hasExpectedLastId() ? proto.getExpectedLastId() : NewMessage.ANY_HEAD,
+        proto.getDeliverAfterMillis());
   }
 
   private static LogOutcome toProto(Outcome outcome) {

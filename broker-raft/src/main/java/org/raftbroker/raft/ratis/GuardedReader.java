@@ -4,13 +4,19 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
@@ -116,6 +122,42 @@ final class GuardedReader implements ShardReader {
   @Override
   public List<StoredMessage> stored(Subject subject, long fromId, int maxBytes) {
     return read(reader -> reader.stored(subject, fromId, maxBytes));
+  }
+
+  @Override
+  public @Nullable Group group(String name) {
+    return read(reader -> reader.group(name));
+  }
+
+  @Override
+  public List<Group> groups(String afterName, int limit) {
+    return read(reader -> reader.groups(afterName, limit));
+  }
+
+  @Override
+  public Cursor cursor(Group group, Subject subject) {
+    return read(reader -> reader.cursor(group, subject));
+  }
+
+  @Override
+  public @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
+    return read(reader -> reader.deadLetter(group, subject, id));
+  }
+
+  @Override
+  public List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
+    return read(reader -> reader.deadLetters(group, afterSubject, afterId, limit));
+  }
+
+  @Override
+  public JournalPosition journalEnd() {
+    return read(ShardReader::journalEnd);
+  }
+
+  @Override
+  public @Nullable JournalPage journal(
+      JournalPosition from, Predicate<Subject> wanted, int maxRuns) {
+    return read(reader -> reader.journal(from, wanted, maxRuns));
   }
 
   Extent extent() {

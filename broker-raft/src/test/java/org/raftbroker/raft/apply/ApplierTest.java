@@ -18,6 +18,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
@@ -25,9 +27,12 @@ import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
@@ -38,6 +43,7 @@ import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.SubjectCommand;
@@ -50,6 +56,7 @@ import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
@@ -94,6 +101,29 @@ final class ApplierTest {
             new AdoptSubjects(new Incarnation(1, 7), List.of()),
             new OpenArchive(1),
             new MarkArchived(1),
+            new ReplaceGroup(
+                "billing",
+                0,
+                new Group(
+                    "billing",
+                    GroupSettings.newBuilder().addSubjects("orders").build(),
+                    1,
+                    2,
+                    3,
+                    4,
+                    5,
+                    0)),
+            new AdvanceGroup(
+                "billing",
+                2,
+                List.of(
+                    Step.retry(ORDERS, 1, 1, 7, "why"),
+                    Step.park(
+                        DeadLetter.newBuilder()
+                            .setSubject("orders")
+                            .setId(1)
+                            .setAttempts(2)
+                            .build()))),
             new ReplaceClusterMap(0, ByteString.copyFromUtf8("map")));
     Set<Class<?>> kinds = new HashSet<>();
     oneOfEach.forEach(command -> kinds.add(command.getClass()));
@@ -641,6 +671,7 @@ final class ApplierTest {
         List.of(),
         List.of(),
         Changes.Retention.NONE,
-        null);
+        null,
+        GroupChanges.NONE);
   }
 }

@@ -165,7 +165,8 @@ final class ApplyPropertyTest {
         right.backlog(),
         right.archived(),
         retention,
-        right.clusterMap());
+        right.clusterMap(),
+        right.groups());
   }
 
   private void check(

@@ -39,6 +39,11 @@ public record Caller(Principal principal, Access access) {
     }
   }
 
+  public boolean mayDoAll(Action action, List<SubjectPattern> patterns) {
+    return patterns.stream()
+        .allMatch(subjects -> access.policy.get().allows(principal, action, subjects));
+  }
+
   /** Returns the subjects that it may list and describe. */
   public List<SubjectPattern> visible() {
     return access.policy.get().visibleTo(principal);

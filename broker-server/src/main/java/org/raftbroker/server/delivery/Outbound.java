@@ -27,7 +27,10 @@ public interface Outbound {
   /** Sends one stored message. Its frame is shared and must not be changed. */
   void send(StoredMessage message);
 
-  /** Sends an ephemeral message: an encoded {@code MessageResponse} with id 0. */
+  /**
+   * Sends an encoded {@code MessageResponse} with id 0: an ephemeral message, or a pattern's
+   * progress.
+   */
   void sendBroadcast(byte[] frame);
 
   /** Sends a progress frame: everything up to {@code headId} has been sent. */

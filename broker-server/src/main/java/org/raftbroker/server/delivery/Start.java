@@ -1,5 +1,7 @@
 package org.raftbroker.server.delivery;
 
+import com.google.protobuf.ByteString;
+
 /** Where a subscription starts. */
 public sealed interface Start {
   /** With the first message published after the subscription is in place. */
@@ -10,6 +12,9 @@ public sealed interface Start {
 
   /** With the first message accepted at or after {@code millis} since the Unix epoch. */
   record FromTime(long millis) implements Start {}
+
+  /** After the frame that had this position; only for a pattern. */
+  record FromPosition(ByteString position) implements Start {}
 
   /** With the earliest message that still exists. */
   record Earliest() implements Start {}

@@ -28,6 +28,7 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.delivery.Delivery;
 import org.raftbroker.server.delivery.SubscriptionStatus;
+import org.raftbroker.server.group.Groups;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -41,6 +42,7 @@ public record AdminService(
     Shards shards,
     ClusterAdmin cluster,
     AccessAdmin access,
+    Groups groups,
     Quotas quotas,
     Delivery delivery,
     BooleanSupplier ready,
@@ -63,7 +65,9 @@ public record AdminService(
             .unary(
                 AdminGrpc.getListSubscriptionsMethod(),
                 requiring(Action.MONITOR, this::subscriptions));
-    return new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(nodes))).build();
+    return new GroupAdmin(groups)
+        .bindTo(new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(nodes))))
+        .build();
   }
 
   private CompletableFuture<NodeDescription> describe(DescribeNodeRequest request) {

@@ -19,6 +19,7 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.delivery.Delivery;
+import org.raftbroker.server.group.Groups;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.quota.Quotas;
@@ -42,12 +43,14 @@ public final class BrokerService {
   private final PublishStreams publishStreams;
   private final UnreadAnswers unread;
   private final Leader leader;
+  private final ConsumeCalls workers;
 
   public BrokerService(
       Membership membership,
       Shards shards,
       Delivery delivery,
       PeerBroadcast broadcast,
+      Groups groups,
       LimitsConfig limits,
       Quotas quotas,
       EventLoops loops,
@@ -65,6 +68,7 @@ public final class BrokerService {
     this.leader = new Leader(shards, membership);
     this.publishStreams = new PublishStreams(this::frame, leader, limits, loops, observer);
     this.unread = new UnreadAnswers(loops);
+    this.workers = new ConsumeCalls(groups, quotas, unread, loops, observer);
   }
 
   /** Returns the bytes that this service's clients have been sent but have not read. */
@@ -72,8 +76,9 @@ public final class BrokerService {
     return unread;
   }
 
-  void endPublishStreams(BrokerException reason) {
+  void endStreams(BrokerException reason) {
     publishStreams.endAll(reason);
+    workers.endAll(reason);
   }
 
   ServerServiceDefinition definition() {
@@ -92,11 +97,27 @@ public final class BrokerService {
         .encoded(
             BrokerGrpc.getSubscribeMethod(),
             streams.bound(
-                new SubscribeHandler(delivery, quotas, false, unread, loops, observer, tracer)))
+                new SubscribeHandler(
+                    delivery,
+                    broadcast.wildcards(),
+                    quotas,
+                    false,
+                    unread,
+                    loops,
+                    observer,
+                    tracer)))
         .encoded(
             BrokerGrpc.getSubscribeBatchesMethod(),
             streams.bound(
-                new SubscribeHandler(delivery, quotas, true, unread, loops, observer, tracer)))
+                new SubscribeHandler(
+                    delivery,
+                    broadcast.wildcards(),
+                    quotas,
+                    true,
+                    unread,
+                    loops,
+                    observer,
+                    tracer)))
         .encodedUnary(
             BrokerGrpc.getFetchMethod(),
             this::fetch,
@@ -104,6 +125,9 @@ public final class BrokerService {
             unread)
         .unary(BrokerGrpc.getBroadcastMethod(), this::broadcast)
         .unary(BrokerGrpc.getIncIdxMethod(), this::reserve)
+        .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
+        .encoded(BrokerGrpc.getTakeMethod(), streams.bound(workers::take))
+        .unary(BrokerGrpc.getSettleMethod(), workers::settle)
         .build();
   }
 
@@ -125,8 +149,8 @@ public final class BrokerService {
   }
 
   private PublishResponse published(NewMessage message, Outcome outcome) {
-    if (outcome.isKeyReused(0)) {
-      throw WireFormat.keyReused(message, outcome.id(0));
+    if (outcome.isRefused(0)) {
+      throw WireFormat.refusal(message, outcome, 0);
     }
     return PublishResponse.newBuilder().setId(outcome.id(0)).setLeader(leader.address()).build();
   }
@@ -156,12 +180,12 @@ public final class BrokerService {
     caller.require(Action.FETCH, subject);
     return shards
         .of(subject)
-        .fetch(subject, WireFormat.id(request))
+        .fetch(subject, WireFormat.id(request.getId()))
         .thenApply(message -> Encoded.of(message.frame()));
   }
 
   private CompletableFuture<BroadcastResponse> broadcast(Caller caller, PublishRequest request) {
-    NewMessage message = wire.toNewMessage(request);
+    NewMessage message = wire.toBroadcast(request);
     caller.require(Action.BROADCAST, message.subject());
     quotas.requireRate(message.subject());
     quotas.send(message.subject(), request);

@@ -119,7 +119,11 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           SHARD_INVALID,
           SETTING_INVALID,
           PAGE_INVALID,
-          POLICY_INVALID ->
+          POLICY_INVALID,
+          DELAY_INVALID,
+          GROUP_INVALID,
+          WORKER_INVALID,
+          SETTLEMENT_INVALID ->
           Code.INVALID_ARGUMENT;
       case CREDENTIAL_MISSING, CREDENTIAL_INVALID -> Code.UNAUTHENTICATED;
       // Clients resume after UNAVAILABLE, and then send their renewed credential.
@@ -131,9 +135,11 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           MESSAGE_REMOVED,
           SUBJECT_NOT_FOUND,
           MEMBER_UNKNOWN,
-          NOT_IN_POLICY ->
+          NOT_IN_POLICY,
+          GROUP_NOT_FOUND,
+          DEAD_LETTER_NOT_FOUND ->
           Code.NOT_FOUND;
-      case KEY_REUSED, SUBJECT_EXISTS -> Code.ALREADY_EXISTS;
+      case KEY_REUSED, SUBJECT_EXISTS, GROUP_EXISTS -> Code.ALREADY_EXISTS;
       case BODY_TOO_LARGE,
           TOO_MANY_PENDING,
           TOO_MANY_STREAMS,
@@ -143,7 +149,9 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           Code.RESOURCE_EXHAUSTED;
       case NO_QUORUM, SHUTTING_DOWN, SHARD_STOPPED, ARCHIVE_NOT_OPEN, ARCHIVE_UNAVAILABLE ->
           Code.UNAVAILABLE;
-      case TRANSFER_FAILED, MOVE_REFUSED -> Code.FAILED_PRECONDITION;
+      case TRANSFER_FAILED, MOVE_REFUSED, UNEXPECTED_LAST_ID, LEASE_LOST, SETTLED_OUT_OF_ORDER ->
+          Code.FAILED_PRECONDITION;
+      case WORKER_REPLACED -> Code.ABORTED;
     };
   }
 
@@ -163,6 +171,8 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
       case BATCH_INVALID -> "messages";
       case SHARD_INVALID -> "shard";
       case SETTING_INVALID -> "settings";
+      case DELAY_INVALID -> "deliver_after_millis";
+      case SETTLEMENT_INVALID -> "settlements";
       default -> "";
     };
   }

@@ -131,13 +131,13 @@ public final class GrpcServer {
 
   /**
    * Reports the node as not healthy and refuses new connections and calls. Publish streams end with
-   * SHUTTING_DOWN after their messages are answered. Other running calls continue; {@link #close}
-   * waits for them.
+   * SHUTTING_DOWN after their messages are answered, workers' streams at once. Other running calls
+   * continue; {@link #close} waits for them.
    */
   public void drain() {
     health.enterTerminalState();
     server.shutdown();
-    broker.endPublishStreams(
+    broker.endStreams(
         new BrokerException(
             Reason.SHUTTING_DOWN, "this node is stopping; resume at another node of the cluster"));
   }

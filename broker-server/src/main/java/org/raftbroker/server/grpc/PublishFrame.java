@@ -221,9 +221,8 @@ final class PublishFrame {
       for (int i = 0; i < messages.size(); i++) {
         if (outcome == null) {
           errors[positions[i]] = all;
-        } else if (outcome.isKeyReused(i)) {
-          errors[positions[i]] =
-              ErrorStatus.of(WireFormat.keyReused(messages.get(i), outcome.id(i)));
+        } else if (outcome.isRefused(i)) {
+          errors[positions[i]] = ErrorStatus.of(WireFormat.refusal(messages.get(i), outcome, i));
         } else {
           ids[positions[i]] = outcome.id(i);
         }

@@ -79,6 +79,11 @@ final class StreamOutbound implements Outbound {
 
   @Override
   public String client() {
+    return client(call);
+  }
+
+  /** Returns the address of a call's client, for people. */
+  static String client(ServerCall<?, ?> call) {
     SocketAddress address = call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
     if (address instanceof InetSocketAddress internet) {
       return new Address(internet.getHostString(), internet.getPort()).toString();

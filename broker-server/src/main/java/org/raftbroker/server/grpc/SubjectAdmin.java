@@ -168,7 +168,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     return answer.build();
   }
 
-  private static int pageSize(int wanted) {
+  static int pageSize(int wanted) {
     if (wanted < 0 || wanted > MAX_PAGE_SIZE) {
       throw new BrokerException(
           Reason.PAGE_INVALID,
@@ -186,11 +186,15 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     try {
       return new String(Base64.getUrlDecoder().decode(token), StandardCharsets.UTF_8);
     } catch (IllegalArgumentException e) {
-      throw new BrokerException(
-          Reason.PAGE_INVALID,
-          "page_token is invalid; copy next_page_token of the previous response, or leave it empty",
-          Map.of(ErrorStatus.FIELD, "page_token"));
+      throw tokenInvalid();
     }
+  }
+
+  static BrokerException tokenInvalid() {
+    return new BrokerException(
+        Reason.PAGE_INVALID,
+        "page_token is invalid; copy next_page_token of the previous response, or leave it empty",
+        Map.of(ErrorStatus.FIELD, "page_token"));
   }
 
   private static SubjectDescription description(Shard shard, KnownSubject known) {

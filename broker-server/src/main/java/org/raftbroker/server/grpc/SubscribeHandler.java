@@ -10,17 +10,19 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.delivery.Delivery;
-import org.raftbroker.server.delivery.Subscription;
 import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.wildcard.Wildcards;
 
 /** Opens subscriptions and passes the events of their transport to them. */
 record SubscribeHandler(
     Delivery delivery,
+    Wildcards wildcards,
     Quotas quotas,
     boolean batches,
     UnreadAnswers unread,
@@ -36,13 +38,16 @@ record SubscribeHandler(
     return new Call(new StreamOutbound(call, this));
   }
 
+  /** A subscription of a subject or of a pattern. */
+  private record Placed(Runnable onReady, Runnable cancel) {}
+
   /** The call of one subscription. Only touched on its event loop. */
   private final class Call extends ServerCall.Listener<Request<SubscribeRequest>> {
     private final StreamOutbound outbound;
     private final Caller caller = Authentication.caller();
     private final List<Runnable> onEnd = new ArrayList<>(2);
     private @Nullable Request<SubscribeRequest> request;
-    private @Nullable Subscription subscription;
+    private @Nullable Placed subscription;
     private boolean cancelled;
 
     Call(StreamOutbound outbound) {
@@ -56,29 +61,44 @@ record SubscribeHandler(
 
     @Override
     public void onHalfClose() {
-      CompletableFuture<Subscription> future;
+      CompletableFuture<Placed> future;
       try {
         if (request == null) {
           throw new BrokerException(
               Reason.MALFORMED_REQUEST, "the call has no request; send a SubscribeRequest");
         }
-        SubscribeRequest message = request.message();
-        Subject subject = new Subject(message.getSubject());
-        admit(subject);
-        future =
-            delivery.subscribe(subject, WireFormat.start(message), message.getProgress(), outbound);
+        future = subscribe(request.message());
       } catch (RuntimeException e) {
         outbound.refuse(e);
         return;
       }
-      var unused = future.whenComplete(this::onInPlace);
+      // A success must open the stream at once, before the subscription is ended or sends.
+      var unused =
+          future
+              .thenAccept(this::onInPlace)
+              .exceptionallyAsync(this::onRefused, outbound.executor());
     }
 
-    private void admit(Subject subject) {
-      Runnable permitted = () -> caller.require(Action.SUBSCRIBE, subject);
+    private CompletableFuture<Placed> subscribe(SubscribeRequest message) {
+      if (SubjectPattern.hasWildcard(message.getSubject())) {
+        SubjectPattern pattern = SubjectPattern.of(message.getSubject());
+        admit(pattern);
+        return wildcards
+            .subscribe(pattern, WireFormat.start(message), message.getProgress(), outbound)
+            .thenApply(placed -> new Placed(placed::onReady, placed::cancel));
+      }
+      Subject subject = new Subject(message.getSubject());
+      admit(SubjectPattern.only(subject));
+      return delivery
+          .subscribe(subject, WireFormat.start(message), message.getProgress(), outbound)
+          .thenApply(placed -> new Placed(placed::onReady, placed::cancel));
+    }
+
+    private void admit(SubjectPattern subjects) {
+      Runnable permitted = () -> caller.require(Action.SUBSCRIBE, subjects);
       caller.requireCredential();
       permitted.run();
-      onEnd.add(quotas.subscribe(subject));
+      onEnd.add(quotas.subscribe(subjects));
       onEnd.add(
           caller.watch(permitted, refusal -> outbound.executor().execute(() -> forbid(refusal))));
     }
@@ -94,7 +114,7 @@ record SubscribeHandler(
     public void onReady() {
       outbound.onRead();
       if (subscription != null) {
-        subscription.onReady();
+        subscription.onReady.run();
       }
     }
 
@@ -105,7 +125,7 @@ record SubscribeHandler(
       onEnd.clear();
       outbound.close();
       if (subscription != null) {
-        subscription.cancel();
+        subscription.cancel.run();
       }
     }
 
@@ -115,19 +135,22 @@ record SubscribeHandler(
       onCancel();
     }
 
-    private void onInPlace(@Nullable Subscription placed, @Nullable Throwable failure) {
+    private void onInPlace(Placed placed) {
       if (cancelled) {
-        if (placed != null) {
-          placed.cancel();
-        }
-      } else if (placed == null) {
-        outbound.refuse(failure);
-      } else {
-        outbound.open(placed::onReady);
-        subscription = placed;
-        // Messages may have arrived before the transport could be used.
-        placed.onReady();
+        placed.cancel.run();
+        return;
       }
+      outbound.open(placed.onReady);
+      subscription = placed;
+      // Messages may have arrived before the transport could be used.
+      placed.onReady.run();
+    }
+
+    private @Nullable Void onRefused(Throwable failure) {
+      if (!cancelled) {
+        outbound.refuse(failure);
+      }
+      return null;
     }
   }
 }

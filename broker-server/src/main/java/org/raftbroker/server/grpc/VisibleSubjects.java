@@ -1,6 +1,5 @@
 package org.raftbroker.server.grpc;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -15,24 +14,16 @@ record VisibleSubjects(List<SubjectPattern> patterns) {
   private static final int MIN_READ = 100;
 
   boolean contains(Subject subject) {
-    return patterns.stream().anyMatch(pattern -> pattern.covers(SubjectPattern.only(subject)));
+    return patterns.stream().anyMatch(pattern -> pattern.matches(subject));
   }
 
   /** Returns separate ranges that contain all visible subjects with a prefix. */
   List<String> prefixesWithin(String wanted) {
-    List<String> separate = new ArrayList<>();
-    patterns.stream()
-        .map(SubjectPattern::prefix)
-        .map(own -> wanted.startsWith(own) ? wanted : own)
-        .filter(prefix -> prefix.startsWith(wanted))
-        .sorted()
-        .forEachOrdered(
-            prefix -> {
-              if (separate.isEmpty() || !prefix.startsWith(separate.get(separate.size() - 1))) {
-                separate.add(prefix);
-              }
-            });
-    return separate;
+    return SubjectPattern.separate(
+        patterns.stream()
+            .map(SubjectPattern::prefix)
+            .map(own -> wanted.startsWith(own) ? wanted : own)
+            .filter(prefix -> prefix.startsWith(wanted)));
   }
 
   /**

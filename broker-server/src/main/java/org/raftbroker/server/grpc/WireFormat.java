@@ -1,19 +1,22 @@
 package org.raftbroker.server.grpc;
 
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Map;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.server.delivery.Start;
+import org.raftbroker.storage.Outcome;
 
 /**
  * Converts and validates the contract's requests. All mistakes of clients are found here. Each
@@ -26,6 +29,8 @@ record WireFormat(LimitsConfig limits) {
   static final int MAX_HEADER_KEY_BYTES = 128;
   static final int MAX_IDEMPOTENCY_KEY_BYTES = 128;
   static final int MAX_RESERVED_IDS = 1_000_000;
+
+  static final long MAX_DELAY_MILLIS = Duration.ofDays(366).toMillis();
 
   NewMessage toNewMessage(PublishRequest request) {
     Subject subject = new Subject(request.getSubject());
@@ -44,6 +49,27 @@ record WireFormat(LimitsConfig limits) {
               + request.getExpirationSeconds()
               + "; give the seconds until the message expires, or 0 for never");
     }
+    if (request.getExpectedLastId() < 0) {
+      throw new BrokerException(
+          Reason.ID_INVALID,
+          "expected_last_id is "
+              + request.getExpectedLastId()
+              + "; give the subject's highest id, or 0 for its first message",
+          Map.of(ErrorStatus.FIELD, "expected_last_id"));
+    }
+    if (request.getDeliverAfterMillis() < 0 || request.getDeliverAfterMillis() > MAX_DELAY_MILLIS) {
+      throw new BrokerException(
+          Reason.DELAY_INVALID,
+          "deliver_after_millis is %s; give 0 to %s (366 days)"
+              .formatted(request.getDeliverAfterMillis(), MAX_DELAY_MILLIS));
+    }
+    if (request.getExpirationSeconds() > 0
+        && request.getExpirationSeconds() * 1000L <= request.getDeliverAfterMillis()) {
+      throw new BrokerException(
+          Reason.DELAY_INVALID,
+          "deliver_after_millis is %s, but the message expires after %s s, so no group would deliver it; let it expire later"
+              .formatted(request.getDeliverAfterMillis(), request.getExpirationSeconds()));
+    }
     Map<String, String> headers = request.getHeadersMap();
     if (!headers.isEmpty()) {
       checkHeaders(headers);
@@ -53,7 +79,18 @@ record WireFormat(LimitsConfig limits) {
         request.getBody(),
         request.getExpirationSeconds(),
         headers,
-        idempotency(request.getIdempotencyKey()));
+        idempotency(request.getIdempotencyKey()),
+        request.hasExpectedLastId() ? request.getExpectedLastId() : NewMessage.ANY_HEAD,
+        request.getDeliverAfterMillis());
+  }
+
+  NewMessage toBroadcast(PublishRequest request) {
+    if (request.hasExpectedLastId() || request.getDeliverAfterMillis() != 0) {
+      throw new BrokerException(
+          Reason.MALFORMED_REQUEST,
+          "a broadcast has no id and is not stored; leave out expected_last_id and deliver_after_millis, or publish it");
+    }
+    return toNewMessage(request);
   }
 
   /** Refuses a body that is larger than its subject allows, as far as this node knows. */
@@ -87,15 +124,24 @@ record WireFormat(LimitsConfig limits) {
         yield new Start.FromTime(request.getFromTimeMillis());
       }
       case FROM_EARLIEST -> request.getFromEarliest() ? new Start.Earliest() : new Start.New();
+      case FROM_POSITION -> {
+        if (!SubjectPattern.hasWildcard(request.getSubject())) {
+          throw new BrokerException(
+              Reason.START_INVALID,
+              "from_position is for a pattern; resume one subject with from_id",
+              Map.of(ErrorStatus.FIELD, "from_position"));
+        }
+        yield new Start.FromPosition(request.getFromPosition());
+      }
       case START_NOT_SET -> new Start.New();
     };
   }
 
-  static long id(FetchRequest request) {
-    if (request.getId() < 1) {
-      throw new BrokerException(Reason.ID_INVALID, "id is " + request.getId() + "; ids begin at 1");
+  static long id(long id) {
+    if (id < 1) {
+      throw new BrokerException(Reason.ID_INVALID, "id is " + id + "; ids begin at 1");
     }
-    return request.getId();
+    return id;
   }
 
   static int count(IncIdxRequest request) {
@@ -109,8 +155,21 @@ record WireFormat(LimitsConfig limits) {
     return count == 0 ? 1 : count;
   }
 
+  /** Returns why the log has refused a message; see {@link Outcome#isRefused}. */
+  static BrokerException refusal(NewMessage message, Outcome outcome, int position) {
+    OptionalLong head = outcome.unexpectedHead(position);
+    if (head.isEmpty()) {
+      return keyReused(message, outcome.id(position));
+    }
+    return new BrokerException(
+        Reason.UNEXPECTED_LAST_ID,
+        "expected_last_id is %s, but the highest id of \"%s\" is %s; read the messages since, and decide again"
+            .formatted(message.expectedLastId(), message.subject(), head.getAsLong()),
+        Map.of("lastId", Long.toString(head.getAsLong())));
+  }
+
   /** Returns the refusal of a key that message {@code firstId} already has, with other content. */
-  static BrokerException keyReused(NewMessage message, long firstId) {
+  private static BrokerException keyReused(NewMessage message, long firstId) {
     return new BrokerException(
         Reason.KEY_REUSED,
         String.format(

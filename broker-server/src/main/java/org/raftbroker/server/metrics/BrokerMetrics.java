@@ -18,6 +18,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.proto.BrokerGrpc;
@@ -30,6 +31,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.server.delivery.Delivery;
 import org.raftbroker.server.delivery.DeliveryObserver;
+import org.raftbroker.server.dispatch.Dispatchers;
 import org.raftbroker.server.grpc.RequestObserver;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -132,6 +134,19 @@ public final class BrokerMetrics
   /** Adds the metrics of this node's replicas. Call once. */
   public void watch(Shards shards) {
     registry.getPrometheusRegistry().register(new ShardCollector(shards));
+  }
+
+  /** Adds the metrics of the groups in the shards that this node leads. Call once. */
+  public void watch(Dispatchers dispatchers) {
+    registry.getPrometheusRegistry().register(new GroupCollector(dispatchers));
+  }
+
+  /** Adds the number of this node's subscriptions of patterns. Call once. */
+  public void watchPatterns(IntSupplier subscriptions) {
+    gauge(
+        "broker.pattern.subscriptions",
+        "Running subscriptions of patterns",
+        subscriptions::getAsInt);
   }
 
   /** Adds the metrics of this node's subscriptions. Call once. */

@@ -7,6 +7,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.server.delivery.Delivery;
+import org.raftbroker.server.wildcard.Wildcards;
 
 /**
  * Delivers ephemeral messages to the current subscriptions of all nodes: directly on this node, and
@@ -14,7 +15,8 @@ import org.raftbroker.server.delivery.Delivery;
  *
  * @param clock the time of the cluster, which says when a message was sent and when it expires
  */
-public record PeerBroadcast(Delivery delivery, PeerConnections peers, InstantSource clock) {
+public record PeerBroadcast(
+    Delivery delivery, Wildcards wildcards, PeerConnections peers, InstantSource clock) {
   /**
    * The result of a broadcast.
    *
@@ -65,7 +67,8 @@ public record PeerBroadcast(Delivery delivery, PeerConnections peers, InstantSou
     long nowMillis = clock.millis();
     long expiresAtMillis =
         message.expirationSeconds() == 0 ? 0 : nowMillis + message.expirationSeconds() * 1000L;
-    return delivery.broadcast(
-        message.subject(), MessageFrame.encode(message, 0, nowMillis, expiresAtMillis, 0, 0));
+    byte[] frame = MessageFrame.encode(message, 0, nowMillis, expiresAtMillis, 0, 0);
+    return delivery.broadcast(message.subject(), frame)
+        + wildcards.broadcast(message.subject(), frame);
   }
 }

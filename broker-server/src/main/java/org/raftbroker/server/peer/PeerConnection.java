@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.server.membership.Member;
@@ -46,7 +47,11 @@ final class PeerConnection {
   private final ManagedChannel channel;
   private final Channel calls;
   private final Map<Integer, ForwardStream> streamByShard = new ConcurrentHashMap<>();
+
   private final AtomicLong lastReconnectNanos = new AtomicLong(System.nanoTime());
+
+  // Guarded by this.
+  private @Nullable LinkStream links;
 
   PeerConnection(Member peer, PeerCredentials credentials, PeerConfig config, EventLoops loops) {
     this.peer = peer;
@@ -79,6 +84,13 @@ final class PeerConnection {
               shard, (key, now) -> now == null || now.hasEnded() ? open(shard) : now);
     }
     return stream.forward(submissions);
+  }
+
+  synchronized LinkStream links() {
+    if (links == null || links.hasEnded()) {
+      links = new LinkStream(peer.id(), call(PeerGrpc.getLinkMethod())).start();
+    }
+    return links;
   }
 
   /** Returns an unstarted call. */

@@ -18,6 +18,8 @@ import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.ClusterGrpc;
 import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.proto.cluster.ReadClockRequest;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ShardQueries;
@@ -86,6 +88,17 @@ public final class PeerConnections implements Peers {
   <Q, A> @Nullable ClientCall<Q, A> call(String memberId, MethodDescriptor<Q, A> method) {
     PeerConnection connection = to(memberId);
     return connection == null ? null : connection.call(method);
+  }
+
+  /** Returns the current stream of links to a member. */
+  public LinkStream links(String memberId) {
+    PeerConnection connection = to(memberId);
+    return connection == null ? new LinkStream(memberId, null).start() : connection.links();
+  }
+
+  /** Asks the dispatcher of a member. */
+  public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
+    return ask(memberId, PeerGrpc.getAskLeaderMethod(), question, config.readTimeout());
   }
 
   /** Closes every connection. Pending calls fail. */

@@ -19,13 +19,19 @@ import org.raftbroker.proto.peer.FollowRequest;
 import org.raftbroker.proto.peer.FollowResponse;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.LinkRequest;
+import org.raftbroker.proto.peer.LinkResponse;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.proto.peer.Question;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.server.dispatch.Dispatchers;
 import org.raftbroker.server.transport.AliasingMarshaller;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.wildcard.Matches;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,7 +46,10 @@ public final class PeerService {
   private final ReplicaAnswers answers;
   private final Shards shards;
   private final PeerBroadcast broadcast;
+  private final Dispatchers dispatchers;
+  private final Matches matches;
   private final EventLoops loops;
+  private final Set<LinkCall> linked = ConcurrentHashMap.newKeySet();
   private final Set<ForwardCall> forwarding = ConcurrentHashMap.newKeySet();
 
   /** Creates the service. Replicas that do not exist here refuse to answer. */
@@ -49,7 +58,11 @@ public final class PeerService {
       List<? extends ShardQueries> replicas,
       Shards shards,
       PeerBroadcast broadcast,
+      Dispatchers dispatchers,
+      Matches matches,
       EventLoops loops) {
+    this.dispatchers = dispatchers;
+    this.matches = matches;
     this.submissions = submissions;
     this.answers = new ReplicaAnswers(replicas);
     this.shards = shards;
@@ -73,12 +86,16 @@ public final class PeerService {
             .addMethod(PeerGrpc.getAskMethod())
             .addMethod(PeerGrpc.getFollowMethod())
             .addMethod(PeerGrpc.getDeliverBroadcastMethod())
+            .addMethod(PeerGrpc.getAskLeaderMethod())
+            .addMethod(PeerGrpc.getLinkMethod())
             .build();
     return ServerServiceDefinition.builder(descriptor)
         .addMethod(forward, this::startForwarding)
         .addMethod(PeerGrpc.getAskMethod(), ServerCalls.asyncUnaryCall(this::ask))
         .addMethod(PeerGrpc.getFollowMethod(), this::startFollowing)
         .addMethod(PeerGrpc.getDeliverBroadcastMethod(), ServerCalls.asyncUnaryCall(this::deliver))
+        .addMethod(PeerGrpc.getAskLeaderMethod(), ServerCalls.asyncUnaryCall(this::askLeader))
+        .addMethod(PeerGrpc.getLinkMethod(), this::startLinks)
         .build();
   }
 
@@ -95,6 +112,26 @@ public final class PeerService {
     FollowCall started = new FollowCall(call, loops.current(), shards, broadcast.delivery());
     started.start();
     return started;
+  }
+
+  private ServerCall.Listener<LinkRequest> startLinks(
+      ServerCall<LinkRequest, LinkResponse> call, Metadata headers) {
+    LinkCall started = new LinkCall(call, loops.current(), dispatchers, matches, linked::remove);
+    linked.add(started);
+    started.start();
+    return started;
+  }
+
+  private void askLeader(GroupQuestion question, StreamObserver<GroupAnswer> response) {
+    var unused =
+        dispatchers
+            .get(question.getShard())
+            .ask(question)
+            .thenAccept(
+                answer -> {
+                  response.onNext(answer);
+                  response.onCompleted();
+                });
   }
 
   private void ask(Question question, StreamObserver<Answer> response) {
@@ -117,12 +154,13 @@ public final class PeerService {
   }
 
   /**
-   * Ends the streams of forwarded submissions because this node is stopping, each after its
-   * answers. Streams that follow subjects end with their subscriptions.
+   * Ends the streams of links and of forwarded submissions because this node is stopping, the
+   * latter after their answers. Streams that follow subjects end with their subscriptions.
    */
   public void endStreams() {
     Status stopping = Status.UNAVAILABLE.withDescription("this node is stopping");
     forwarding.forEach(call -> call.end(stopping));
+    linked.forEach(call -> call.end(stopping));
   }
 
   private void deliver(PublishRequest hop, StreamObserver<BroadcastResponse> response) {

@@ -32,12 +32,7 @@ final class ReplicaFormat {
   private ReplicaFormat() {}
 
   static Answer refusal(BrokerException refusal) {
-    return Answer.newBuilder()
-        .setRefusal(
-            RefusalAnswer.newBuilder()
-                .setReason(refusal.reason().name())
-                .setText(refusal.getMessage()))
-        .build();
+    return Answer.newBuilder().setRefusal(refusal.toProto()).build();
   }
 
   /** Decodes a refusal. A reason that only newer versions know becomes a failed call. */

@@ -11,7 +11,9 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
@@ -63,9 +65,12 @@ public final class Quotas {
     }
   }
 
-  /** Admits a subscription. The result must be run once when it ends. */
-  public Runnable subscribe(Subject subject) {
-    Tenant tenant = policy.get().tenantOf(subject);
+  /**
+   * Admits a subscription or a worker; a pattern counts for the tenant that has all its subjects.
+   * The result must be run once when it ends.
+   */
+  public Runnable subscribe(SubjectPattern subjects) {
+    Tenant tenant = policy.get().tenantOf(Subject.accepted(subjects.prefix()));
     if (tenant == null) {
       return () -> {};
     }

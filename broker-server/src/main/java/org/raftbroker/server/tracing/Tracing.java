@@ -115,8 +115,10 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         String why = String.valueOf(failure == null ? null : failure.getMessage());
         whole.setStatus(StatusCode.ERROR, why);
         commit.setStatus(StatusCode.ERROR, why);
-      } else if (outcome.isKeyReused(i)) {
-        whole.setStatus(StatusCode.ERROR, Reason.KEY_REUSED.name());
+      } else if (outcome.isRefused(i)) {
+        whole.setStatus(
+            StatusCode.ERROR,
+            (outcome.isKeyReused(i) ? Reason.KEY_REUSED : Reason.UNEXPECTED_LAST_ID).name());
       } else {
         whole.setAttribute(MESSAGE_ID, Long.toString(outcome.id(i)));
       }

@@ -34,15 +34,21 @@ import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.delivery.Alone;
 import org.raftbroker.server.delivery.CursorDelivery;
 import org.raftbroker.server.delivery.DeliveryConfig;
+import org.raftbroker.server.dispatch.Dispatchers;
+import org.raftbroker.server.group.Groups;
+import org.raftbroker.server.group.Leaders;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.peer.PeerConfig;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.peer.PeerCredentials;
+import org.raftbroker.server.peer.PeerMatches;
 import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.wildcard.Matches;
+import org.raftbroker.server.wildcard.Wildcards;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.tls.NodeCredentials;
 
@@ -123,8 +129,22 @@ public final class TestNode implements AutoCloseable {
             (messages, bytes) -> {});
     replicas.forEach(replica -> replica.listen(delivery));
     delivery.start();
-    var broadcast = new PeerBroadcast(delivery, peers, InstantSource.system());
-    this.peerService = new PeerService(applying(shards), shards.all(), shards, broadcast, loops);
+    // Groups and patterns need replicated shards, so here only their requests are checked.
+    var dispatchers = new Dispatchers(List.of(), InstantSource.system());
+    var matches = new Matches(List.of());
+    var groups =
+        new Groups(new Leaders(id, shards, dispatchers, peers, loops), InstantSource.system());
+    var wildcards =
+        new Wildcards(
+            shards,
+            matches,
+            new PeerMatches(shard -> List.of(), peers),
+            InstantSource.system(),
+            (messages, bytes) -> {});
+    var broadcast = new PeerBroadcast(delivery, wildcards, peers, InstantSource.system());
+    this.peerService =
+        new PeerService(
+            applying(shards), shards.all(), shards, broadcast, dispatchers, matches, loops);
     var map = new CurrentMap(ClusterMap.of(1, SHARDS, List.of()));
     var editor = new MapEditor(map, shards.get(CurrentMap.SHARD));
     var policy = new CurrentPolicy(editor);
@@ -140,6 +160,7 @@ public final class TestNode implements AutoCloseable {
                 shards,
                 delivery,
                 broadcast,
+                groups,
                 limits,
                 quotas,
                 loops,
@@ -151,6 +172,7 @@ public final class TestNode implements AutoCloseable {
                 shards,
                 new ClusterAdmin(map, editor),
                 new AccessAdmin(policy, peers),
+                groups,
                 quotas,
                 delivery,
                 () -> true,

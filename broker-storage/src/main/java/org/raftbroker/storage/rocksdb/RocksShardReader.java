@@ -7,13 +7,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
@@ -29,7 +34,7 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public @Nullable StoredMessage message(Subject subject, long id) {
-    SubjectState state = subject(subject);
+    SubjectState state = store.subjectRows.lagging(subject);
     byte[] frame =
         state == null || id < state.firstId()
             ? null
@@ -256,5 +261,41 @@ class RocksShardReader implements ShardReader {
 
   private boolean isAnyUntil(byte tag, byte[] from, long timeMillis) {
     return store.db.first(store.db.rows, from, Rows.numbers(tag, timeMillis + 1)) != null;
+  }
+
+  @Override
+  public @Nullable Group group(String name) {
+    return store.groups.group(name);
+  }
+
+  @Override
+  public List<Group> groups(String afterName, int limit) {
+    return store.groups.groups(afterName, limit);
+  }
+
+  @Override
+  public Cursor cursor(Group group, Subject subject) {
+    return store.groups.cursor(group, subject);
+  }
+
+  @Override
+  public @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
+    return store.groups.deadLetter(group, subject, id);
+  }
+
+  @Override
+  public List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
+    return store.groups.deadLetters(group, afterSubject, afterId, limit);
+  }
+
+  @Override
+  public JournalPosition journalEnd() {
+    return store.position.journalEnd();
+  }
+
+  @Override
+  public @Nullable JournalPage journal(
+      JournalPosition from, Predicate<Subject> wanted, int maxRuns) {
+    return store.journal.read(from, journalEnd(), wanted, maxRuns);
   }
 }

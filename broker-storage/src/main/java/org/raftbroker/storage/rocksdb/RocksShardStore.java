@@ -15,6 +15,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -51,6 +52,8 @@ public final class RocksShardStore implements AutoCloseable {
   final KeyRows keys;
   final RecentSubjects subjects;
   final SubjectRows subjectRows;
+  final GroupRows groups;
+  final Journal journal;
   final Map<Long, OriginState> origins = new HashMap<>();
 
   // Only of subjects that have any. Filled when the store is opened, then by the apply thread.
@@ -68,14 +71,21 @@ public final class RocksShardStore implements AutoCloseable {
 
   /**
    * @param subjectBytes heap for the states of subjects; idempotency keys get a sixteenth more
+   * @param journalBytes most bytes of the journal
    */
-  RocksShardStore(Database db, long subjectBytes) {
+  RocksShardStore(Database db, long subjectBytes, long journalBytes) {
     this.subjects = new RecentSubjects(subjectBytes);
     this.subjectRows = new SubjectRows(db, subjects);
     this.keys = new KeyRows(this, subjectBytes / 16);
     this.db = db;
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
     this.position = value == null ? Position.START : Position.of(value);
+    this.groups = new GroupRows(db);
+    this.journal =
+        new Journal(
+            db,
+            journalBytes,
+            position.lastSubjectNumber() == 0 ? JournalPosition.at(0) : position.journalEnd());
     byte[] map = db.get(Rows.numbers(Rows.CLUSTER_MAP));
     this.clusterMap = map == null ? VersionedMap.NONE : Rows.clusterMap(map);
     this.subjectCount =
@@ -205,6 +215,8 @@ public final class RocksShardStore implements AutoCloseable {
             Rows.expiresKey(message.expiresAtMillis(), message.subjectNumber(), message.id()));
       }
       keys.write(batch, changes);
+      groups.write(batch, changes.groups());
+      journal.write(batch, changes);
       for (long origin : changes.forgottenOrigins()) {
         for (int slot = 0; slot < OriginState.WINDOW; slot++) {
           batch.delete(Rows.originKey(origin, slot));

@@ -81,7 +81,15 @@ public final class RocksStores implements AutoCloseable {
   private final ColumnFamilyOptions rowOptions;
   private final long subjectBytes;
 
+  private final long journalBytes;
+
   public RocksStores(StoreConfig config, int shards) {
+    this(config, shards, Journal.DEFAULT_BYTES);
+  }
+
+  /** Limits the journal of each store to another size, so that tests can reach its end. */
+  public RocksStores(StoreConfig config, int shards, long journalBytes) {
+    this.journalBytes = journalBytes;
     RocksDB.loadLibrary();
     // An eighth of the heap for all stores together.
     subjectBytes = Runtime.getRuntime().maxMemory() / 8 / shards;
@@ -208,7 +216,7 @@ public final class RocksStores implements AutoCloseable {
               families);
       Database database = new Database(db, families, directory);
       try {
-        return new RocksShardStore(database, subjectBytes);
+        return new RocksShardStore(database, subjectBytes, journalBytes);
       } catch (RuntimeException | Error e) {
         database.close(); // or the directory would stay locked by this process
         throw e;

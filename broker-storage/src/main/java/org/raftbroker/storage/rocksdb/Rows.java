@@ -13,6 +13,7 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.SubjectState;
@@ -46,12 +47,20 @@ import org.raftbroker.storage.VersionedMap;
  * K number beginning                   idempotency keys that share a row: {@link KeyRow}; number 0: of all subjects
  * L time number beginning              (empty) when some of these keys must be forgotten
  * O origin slot                        sequence, log time, outcome; a slot is the sequence modulo the window
+ * J time logIndex                      the ids that an entry gave to messages: {@link Journal}
+ * H                                    from where on the journal is complete
+ * Q name                               group
+ * U epoch subject                      cursor of a group
+ * E groupId subject 0 id               dead letter, without its content
+ * F groupId subject 0 id               its body and headers
  * </pre>
  */
 final class Rows {
-  static final int FORMAT = 7;
+  static final int FORMAT = 8;
 
-  /** The same, except that the rows of subjects never lag. */
+  /**
+   * Older formats only lack rows: 7 has no journal and no groups; in 6, rows of subjects never lag.
+   */
   private static final int OLDEST_FORMAT = 6;
 
   static final byte[] MESSAGES_FAMILY = "messages".getBytes(StandardCharsets.UTF_8);
@@ -71,6 +80,12 @@ final class Rows {
   static final byte SIZE_MARK = 'V';
   static final byte REMOVAL = 'D';
   static final byte AGING = 'T';
+  static final byte JOURNAL = 'J';
+  static final byte HORIZON = 'H';
+  static final byte GROUP = 'Q';
+  static final byte CURSOR = 'U';
+  static final byte DEAD_LETTER = 'E';
+  static final byte DEAD_CONTENT = 'F';
 
   private Rows() {}
 
@@ -96,6 +111,10 @@ final class Rows {
       long subjects) {
     static final long NOT_COUNTED = -1;
     static final Position START = new Position(0, -1, 0, 0, ArchiveState.NONE, 0);
+
+    JournalPosition journalEnd() {
+      return new JournalPosition(timeMillis, logIndex + 1, 0);
+    }
 
     byte[] value() {
       return ByteBuffer.allocate(93)
@@ -319,7 +338,7 @@ final class Rows {
     return key.array();
   }
 
-  private static byte[] numbersAndText(String text, byte tag, long... numbers) {
+  static byte[] numbersAndText(String text, byte tag, long... numbers) {
     byte[] beginning = numbers(tag, numbers);
     byte[] end = text.getBytes(StandardCharsets.UTF_8);
     return ByteBuffer.allocate(beginning.length + end.length).put(beginning).put(end).array();

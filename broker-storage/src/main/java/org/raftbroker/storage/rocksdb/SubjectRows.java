@@ -37,6 +37,15 @@ record SubjectRows(Database db, RecentSubjects recent) {
     return row == null ? null : complete(subject, row);
   }
 
+  /**
+   * Returns a state that may lack the last messages, with one read at most; null if there is none.
+   */
+  @Nullable SubjectState lagging(Subject subject) {
+    SubjectState known = recent.get(subject);
+    byte[] row = known == null ? db.get(Rows.subjectKey(subject.name())) : null;
+    return row == null ? known : Rows.subjectState(row);
+  }
+
   /** Returns the current state of a subject whose row was read. */
   SubjectState complete(Subject subject, byte[] row) {
     SubjectState state = Rows.subjectState(row);

@@ -14,6 +14,7 @@ import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.NewKey;
 import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.OriginState;
@@ -152,7 +153,8 @@ final class EntryWriter {
             backlog,
             archived,
             Changes.Retention.NONE,
-            null));
+            null,
+            GroupChanges.NONE));
     return messages.stream().map(StoredMessage::id).toList();
   }
 

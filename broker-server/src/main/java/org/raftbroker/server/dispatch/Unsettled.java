@@ -1,0 +1,55 @@
+package org.raftbroker.server.dispatch;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * A subject in which a group may have messages left, or which a dead letter has stopped, as the
+ * store knows it.
+ */
+record Unsettled(Subject subject, SubjectState state, Cursor cursor) {
+  /**
+   * @param lastName the name after which the next page begins; null if this is the last page
+   */
+  record Page(List<Unsettled> subjects, @Nullable String lastName) {}
+
+  /** Examines the next {@code limit} names with a prefix. Reads the disk. */
+  static Page page(ShardReader reader, Group group, String prefix, String afterName, int limit) {
+    List<KnownSubject> names = reader.subjects(prefix, afterName, limit);
+    List<Unsettled> found = new ArrayList<>();
+    for (KnownSubject known : names) {
+      if (group.covers(known.subject())) {
+        var candidate =
+            new Unsettled(known.subject(), known.state(), reader.cursor(group, known.subject()));
+        if (candidate.cursor.isStopped()
+            || (candidate.from(1) > 0 && !candidate.endsBeforeStart(reader, group))) {
+          found.add(candidate);
+        }
+      }
+    }
+    return new Page(found, names.size() < limit ? null : names.get(limit - 1).subject().name());
+  }
+
+  /** Returns how many ids from this one up to the last message are neither settled nor removed. */
+  long from(long id) {
+    return cursor.unsettled(Math.max(id, state.firstId()), state.head().messageId());
+  }
+
+  /** Spares a group that starts late a row for each subject that has been quiet since. */
+  private boolean endsBeforeStart(ShardReader reader, Group group) {
+    StoredMessage last =
+        cursor.isStarted() || group.startMillis() == 0
+            ? null
+            : reader.message(subject, state.head().messageId());
+    return last != null && MessageFrame.publishedAtMillis(last.frame()) < group.startMillis();
+  }
+}

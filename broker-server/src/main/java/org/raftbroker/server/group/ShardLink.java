@@ -1,0 +1,222 @@
+package org.raftbroker.server.group;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.GroupStatus;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchRequest;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.DispatchedRun;
+import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.server.dispatch.Link;
+
+/**
+ * What a worker has to do with one shard: its runs, and its settlements without a result. After an
+ * election, it states the runs to the new leader and repeats the settlements. Only touched on the
+ * relay's event loop.
+ */
+final class ShardLink {
+  /** A leader sends a status each second. */
+  private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+  /** Less than the leader sends unconfirmed, so that it never waits for the rest. */
+  private static final long CONFIRMED_BYTES = 128 * 1024;
+
+  /** With the longest subjects and reasons, they still fit into a frame. */
+  private static final int MAX_FRAME_SETTLEMENTS = 2_000;
+
+  private final Relay relay;
+  private final int shard;
+  private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
+  private final Queue<Settlement> unanswered = new ArrayDeque<>();
+
+  // Null between two attempts.
+  private @Nullable Link link;
+  private String leader = "";
+  private int attempt;
+  private long connectedNanos;
+  private long heardNanos = System.nanoTime();
+  private GroupStatus status =
+      GroupStatus.newBuilder().setIdleBecause(GroupStatus.Idle.SEARCHING).build();
+  private long unconfirmedBytes;
+  private int lent;
+  private boolean hasWork;
+  private boolean hasLeft;
+
+  ShardLink(Relay relay, int shard) {
+    this.relay = relay;
+    this.shard = shard;
+  }
+
+  void hold(Lease lease) {
+    leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
+  }
+
+  void connect() {
+    String member = relay.leaders.of(shard);
+    if (relay.isClosed() || link != null || member == null) {
+      return; // the next check tries again
+    }
+    int thisAttempt = ++attempt;
+    leader = member;
+    connectedNanos = System.nanoTime();
+    Worker.Builder worker = relay.worker.toBuilder();
+    leasesByToken.values().forEach(worker::addAllHeld);
+    link =
+        relay.leaders.attach(
+            member,
+            Attach.newBuilder()
+                .setShard(shard)
+                .setGroupId(relay.groupId)
+                .setWorker(worker)
+                .setAttempt(attempt)
+                .setBorrows(relay.leaders.count() > 1)
+                .build(),
+            frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
+    sendInFrames(List.copyOf(unanswered));
+    send(relay.farewell());
+  }
+
+  void disconnect() {
+    if (link != null) {
+      link.close();
+    }
+    link = null;
+    attempt++;
+    unconfirmedBytes = 0;
+    lent = 0;
+    hasWork = false;
+  }
+
+  /** Leaves a leader that is replaced or silent, and connects to the current one. */
+  void check() {
+    long nowNanos = System.nanoTime();
+    String member = relay.leaders.of(shard);
+    boolean isSilent =
+        nowNanos - heardNanos > SILENCE_NANOS && nowNanos - connectedNanos > SILENCE_NANOS;
+    if (link != null && !hasLeft && (isSilent || (member != null && !member.equals(leader)))) {
+      giveUp();
+    }
+    connect();
+  }
+
+  private void giveUp() {
+    disconnect();
+    relay.leaders.doubt(shard, leader);
+    relay.lend(null);
+  }
+
+  private void receive(int ofAttempt, DispatchResponse frame) {
+    if (ofAttempt != attempt || hasLeft) {
+      return;
+    }
+    if (frame.hasRefusal()) {
+      refused(BrokerException.of(frame.getRefusal()));
+      return;
+    }
+    heardNanos = System.nanoTime();
+    for (DispatchedRun run : frame.getRunsList()) {
+      run.getMessagesList().forEach(message -> hold(message.getLease()));
+      unconfirmedBytes += run.getSerializedSize();
+    }
+    frame.getEndedList().forEach(leasesByToken::remove);
+    lent = Math.max(0, lent - frame.getRunsCount() - frame.getReturned());
+    hasWork = frame.getHasWork() || (hasWork && frame.getReturned() == 0);
+    hasLeft = frame.getLeft();
+    status = frame.hasStatus() ? frame.getStatus() : status;
+    List<Relay.Result> results = new ArrayList<>(frame.getVerdictsCount());
+    for (Verdict verdict : frame.getVerdictsList()) {
+      Settlement answered = unanswered.remove();
+      if (answered.getAction() != Settlement.Action.EXTEND) {
+        results.add(new Relay.Result(answered.getLease(), verdict));
+      }
+    }
+    relay.received(this, frame, results);
+  }
+
+  private void refused(BrokerException refusal) {
+    // Another shard may not have its copy of the group yet.
+    if (refusal.reason() == Reason.WORKER_REPLACED
+        || (refusal.reason() == Reason.GROUP_NOT_FOUND && shard == Groups.SHARD)) {
+      relay.end(refusal);
+    } else {
+      giveUp();
+    }
+  }
+
+  void settle(List<Settlement> settlements) {
+    unanswered.addAll(settlements);
+    sendInFrames(settlements);
+  }
+
+  private void sendInFrames(List<Settlement> settlements) {
+    for (int from = 0; from < settlements.size(); from += MAX_FRAME_SETTLEMENTS) {
+      send(
+          DispatchRequest.newBuilder()
+              .addAllSettlements(
+                  settlements.subList(
+                      from, Math.min(settlements.size(), from + MAX_FRAME_SETTLEMENTS)))
+              .build());
+    }
+  }
+
+  void lend(int slots) {
+    lent += slots;
+    send(DispatchRequest.newBuilder().setLent(slots).build());
+  }
+
+  void confirmRead() {
+    if (unconfirmedBytes >= CONFIRMED_BYTES) {
+      send(DispatchRequest.newBuilder().setReadBytes(unconfirmedBytes).build());
+      unconfirmedBytes = 0;
+    }
+  }
+
+  void send(DispatchRequest request) {
+    if (link != null) {
+      link.send(request);
+    }
+  }
+
+  int runs() {
+    return leasesByToken.size();
+  }
+
+  /** Returns how much of the worker's concurrency this shard has. */
+  int slots() {
+    return runs() + lent;
+  }
+
+  int unanswered() {
+    return unanswered.size();
+  }
+
+  boolean hasWork() {
+    return hasWork;
+  }
+
+  boolean hasLeft() {
+    return hasLeft;
+  }
+
+  /** Returns whether no leader has answered for longer than an election takes. */
+  boolean isCutOff() {
+    return System.nanoTime() - heardNanos > Leaders.PATIENCE.toNanos();
+  }
+
+  GroupStatus status() {
+    boolean isHeard = link != null && System.nanoTime() - heardNanos < SILENCE_NANOS;
+    return isHeard ? status : status.toBuilder().setIdleBecause(GroupStatus.Idle.NO_QUORUM).build();
+  }
+}

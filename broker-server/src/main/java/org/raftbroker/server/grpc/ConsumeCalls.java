@@ -1,0 +1,308 @@
+package org.raftbroker.server.grpc;
+
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.Status;
+import io.netty.util.concurrent.EventExecutor;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.ConsumeRequest;
+import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.SettleRequest;
+import org.raftbroker.proto.SettleResponse;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.proto.peer.DispatchedRun;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.group.Groups;
+import org.raftbroker.server.group.Relay;
+import org.raftbroker.server.quota.Quotas;
+import org.raftbroker.server.transport.EventLoops;
+
+/** The calls of workers. Runs on event loops and never blocks. */
+final class ConsumeCalls {
+  /** Runs share a frame up to this size, so that a frame with a large message has nothing else. */
+  private static final int MAX_FRAME_BYTES = 256 * 1024;
+
+  private final Groups groups;
+  private final Quotas quotas;
+  private final UnreadAnswers unread;
+  private final EventLoops loops;
+  private final RequestObserver observer;
+  private final Set<Call<?>> open = ConcurrentHashMap.newKeySet();
+
+  // Set once, before endAll ends the open calls.
+  private volatile @Nullable BrokerException ended;
+
+  ConsumeCalls(
+      Groups groups,
+      Quotas quotas,
+      UnreadAnswers unread,
+      EventLoops loops,
+      RequestObserver observer) {
+    this.groups = groups;
+    this.quotas = quotas;
+    this.unread = unread;
+    this.loops = loops;
+    this.observer = observer;
+  }
+
+  ServerCall.Listener<Request<ConsumeRequest>> consume(
+      ServerCall<Request<ConsumeRequest>, Encoded> call, Metadata headers) {
+    return new Call<>(call, request -> request, true).start();
+  }
+
+  ServerCall.Listener<Request<Worker>> take(
+      ServerCall<Request<Worker>, Encoded> call, Metadata headers) {
+    return new Call<>(call, worker -> ConsumeRequest.newBuilder().setWorker(worker).build(), false)
+        .start();
+  }
+
+  CompletableFuture<SettleResponse> settle(Caller caller, SettleRequest request) {
+    List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 1);
+    return groups
+        .get(request.getGroup())
+        .thenCompose(
+            group ->
+                groups.settle(GroupAdmin.permitted(caller, Action.CONSUME, group), settlements))
+        .thenApply(
+            verdicts ->
+                SettleResponse.newBuilder()
+                    .addAllResults(
+                        IntStream.range(0, verdicts.size())
+                            .mapToObj(
+                                i ->
+                                    WorkerFormat.result(
+                                        settlements.get(i).getLease(),
+                                        verdicts.get(i),
+                                        observer,
+                                        "Settle"))
+                            .toList())
+                    .build());
+  }
+
+  /**
+   * Ends every stream with {@code reason}, and every new one at once. Workers keep their leases.
+   * Any thread.
+   */
+  void endAll(BrokerException reason) {
+    ended = reason;
+    open.forEach(call -> call.loop.execute(() -> call.end(reason)));
+  }
+
+  /** The stream of one worker. Only touched on its event loop. */
+  private final class Call<Q> extends ServerCall.Listener<Request<Q>> implements Relay.Client {
+    private final ServerCall<Request<Q>, Encoded> call;
+    private final Function<Q, ConsumeRequest> asConsumeRequest;
+    private final boolean streamsRequests;
+    private final Caller caller = Authentication.caller();
+    private final EventExecutor loop = loops.current();
+    private final UnreadAnswers.Room room;
+    private final List<Runnable> onEnd = new ArrayList<>();
+
+    private @Nullable Relay relay;
+    private boolean hasWorker;
+    private boolean isReading = true;
+    private boolean leaves;
+    private boolean closed;
+
+    Call(
+        ServerCall<Request<Q>, Encoded> call,
+        Function<Q, ConsumeRequest> asConsumeRequest,
+        boolean streamsRequests) {
+      this.call = call;
+      this.asConsumeRequest = asConsumeRequest;
+      this.streamsRequests = streamsRequests;
+      this.room = unread.room(call);
+    }
+
+    Call<Q> start() {
+      open.add(this);
+      // Read after it was added: either endAll sees it there, or this sees the end.
+      BrokerException refusal = ended;
+      if (refusal == null) {
+        call.setOnReadyThreshold(StreamOutbound.MAX_UNSENT_BYTES);
+        call.request(1);
+      } else {
+        end(refusal);
+      }
+      return this;
+    }
+
+    @Override
+    public void onMessage(Request<Q> frame) {
+      isReading = false;
+      unlessClosed(
+          () -> {
+            ConsumeRequest request = asConsumeRequest.apply(frame.message());
+            if (request.hasWorker() == hasWorker) {
+              throw WorkerFormat.invalid(
+                  "worker", "the first frame must have the worker, and no later one");
+            }
+            List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 0);
+            if (hasWorker) {
+              pass(settlements, request.getDrain());
+              return;
+            }
+            hasWorker = true;
+            Worker worker = WorkerFormat.checked(request.getWorker(), StreamOutbound.client(call));
+            var unused =
+                groups
+                    .get(worker.getGroup())
+                    .whenCompleteAsync(
+                        (group, failure) ->
+                            unlessClosed(
+                                () -> {
+                                  if (failure != null) {
+                                    throw BrokerException.of(failure, Reason.NO_QUORUM);
+                                  }
+                                  begin(worker, group);
+                                  pass(settlements, request.getDrain());
+                                }),
+                        loop);
+          });
+    }
+
+    private void begin(Worker worker, Group group) {
+      Runnable permitted = () -> GroupAdmin.permitted(caller, Action.CONSUME, group);
+      caller.requireCredential();
+      permitted.run();
+      onEnd.add(quotas.subscribe(group.patterns().get(0)));
+      onEnd.add(caller.watch(permitted, refusal -> loop.execute(() -> end(refusal))));
+      call.sendHeaders(new Metadata());
+      Relay started = new Relay(groups.leaders(), loop, worker, group.id(), this);
+      relay = started;
+      onEnd.add(started::close);
+      started.start();
+    }
+
+    private void pass(List<Settlement> settlements, boolean drain) {
+      Relay started = Objects.requireNonNull(relay);
+      // First, so that the slots that the settlements free stay empty.
+      if (drain) {
+        started.drain();
+      }
+      started.settle(settlements);
+      if (leaves) {
+        started.leave();
+      }
+      readOn();
+    }
+
+    private void readOn() {
+      if (streamsRequests && !isReading && !closed && relay != null && relay.acceptsMore()) {
+        isReading = true;
+        call.request(1);
+      }
+    }
+
+    @Override
+    public void onHalfClose() {
+      leaves = streamsRequests;
+      if (!hasWorker) {
+        end(WorkerFormat.invalid("worker", "the call has no request; send the worker"));
+      } else if (leaves && relay != null && !closed) {
+        relay.leave();
+      }
+    }
+
+    @Override
+    public void onReady() {
+      room.read();
+      if (relay != null && !closed) {
+        relay.onReady();
+        readOn();
+      }
+    }
+
+    @Override
+    public boolean isReady() {
+      return call.isReady();
+    }
+
+    @Override
+    public void send(List<DispatchedRun> runs, List<Relay.Result> results, ConsumeResponse rest) {
+      ConsumeResponse.Builder first = rest.toBuilder();
+      results.forEach(
+          result ->
+              first.addResults(
+                  WorkerFormat.result(result.lease(), result.verdict(), observer, "Consume")));
+      Encoded frame = Encoded.of(first.build().toByteArray());
+      for (DispatchedRun run : runs) {
+        if (frame.size() > 0 && frame.size() + run.getSerializedSize() > MAX_FRAME_BYTES) {
+          send(frame);
+          frame = new Encoded();
+        }
+        frame.add(ConsumeResponse.RUNS_FIELD_NUMBER, run.toByteArray());
+      }
+      send(frame);
+      // Not at once: gRPC would deliver the next request while the relay is still at this frame.
+      if (!isReading && streamsRequests) {
+        loop.execute(this::readOn);
+      }
+    }
+
+    private void send(Encoded frame) {
+      // Only such frames make the transport not ready, so that onReady reports when they are read.
+      if (frame.size() > StreamOutbound.MAX_UNSENT_BYTES && !room.take(frame.size())) {
+        end(
+            new BrokerException(
+                Reason.TOO_MUCH_UNREAD,
+                "clients have not read %s bytes of earlier answers of this node; read faster, or continue at another node"
+                    .formatted(unread.bytes())));
+      }
+      if (!closed) {
+        call.sendMessage(frame);
+      }
+    }
+
+    private void unlessClosed(Runnable step) {
+      try {
+        if (!closed) {
+          step.run();
+        }
+      } catch (RuntimeException e) {
+        close(() -> ErrorStatus.of(e).end(call, observer));
+      }
+    }
+
+    @Override
+    public void end(@Nullable BrokerException reason) {
+      close(
+          reason == null
+              ? () -> call.close(Status.OK, new Metadata())
+              : () -> ErrorStatus.of(reason).end(call, observer));
+    }
+
+    @Override
+    public void onCancel() {
+      close(() -> {});
+      room.close();
+    }
+
+    @Override
+    public void onComplete() {
+      onCancel();
+    }
+
+    private void close(Runnable tellClient) {
+      if (!closed) {
+        closed = true;
+        open.remove(this);
+        onEnd.forEach(Runnable::run);
+        tellClient.run();
+      }
+    }
+  }
+}

@@ -1,0 +1,268 @@
+package org.raftbroker.server.grpc;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.util.Base64;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.CreateGroupRequest;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.DeadLetterRequest;
+import org.raftbroker.proto.admin.DeleteGroupRequest;
+import org.raftbroker.proto.admin.DeleteGroupResponse;
+import org.raftbroker.proto.admin.DescribeGroupRequest;
+import org.raftbroker.proto.admin.DropDeadLetterResponse;
+import org.raftbroker.proto.admin.GroupDescription;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.proto.admin.ListDeadLettersRequest;
+import org.raftbroker.proto.admin.ListDeadLettersResponse;
+import org.raftbroker.proto.admin.ListGroupsRequest;
+import org.raftbroker.proto.admin.ListGroupsResponse;
+import org.raftbroker.proto.admin.ResendDeadLetterResponse;
+import org.raftbroker.proto.admin.SeekGroupRequest;
+import org.raftbroker.proto.admin.SubjectId;
+import org.raftbroker.proto.admin.UpdateGroupRequest;
+import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.group.GroupDefinition;
+import org.raftbroker.server.group.Groups;
+
+/**
+ * Administration of groups and their dead letters. A permission must cover all subjects of a group.
+ * Runs on event loops and never blocks.
+ */
+record GroupAdmin(Groups groups) {
+  ServiceBinding bindTo(ServiceBinding admin) {
+    return admin
+        .audited(AdminGrpc.getCreateGroupMethod(), this::create)
+        .unary(AdminGrpc.getListGroupsMethod(), this::list)
+        .unary(AdminGrpc.getDescribeGroupMethod(), this::describe)
+        .audited(AdminGrpc.getUpdateGroupMethod(), this::update)
+        .audited(AdminGrpc.getSeekGroupMethod(), this::seek)
+        .audited(AdminGrpc.getDeleteGroupMethod(), this::delete)
+        .unary(AdminGrpc.getListDeadLettersMethod(), this::listDeadLetters)
+        .unary(AdminGrpc.getReadDeadLetterMethod(), this::readDeadLetter)
+        .audited(AdminGrpc.getResendDeadLetterMethod(), this::resend)
+        .audited(AdminGrpc.getDropDeadLetterMethod(), this::drop);
+  }
+
+  /** Returns a group if the caller has a permission on all its subjects; otherwise throws. */
+  static Group permitted(Caller caller, Action action, Group group) {
+    if (!isVisible(caller, group.settings())) {
+      // The usual refusal would name subjects that the caller must not know.
+      throw new BrokerException(
+          Reason.NOT_PERMITTED,
+          "%s has no permission on the subjects of group \"%s\"; an administrator can give \"%s\" with \"brokerctl permissions grant\""
+              .formatted(
+                  caller.principal().name(), group.name(), action.name().toLowerCase(Locale.ROOT)));
+    }
+    group.patterns().forEach(pattern -> caller.require(action, pattern));
+    return group;
+  }
+
+  private static boolean isVisible(Caller caller, GroupSettings settings) {
+    List<SubjectPattern> visible = caller.visible();
+    return settings.getSubjectsList().stream()
+        .map(SubjectPattern::accepted)
+        .allMatch(wanted -> visible.stream().anyMatch(own -> own.covers(wanted)));
+  }
+
+  private CompletableFuture<Group> visible(Caller caller, String name) {
+    return groups
+        .get(name)
+        .thenApply(
+            group ->
+                isVisible(caller, group.settings())
+                    ? group
+                    : permitted(caller, Action.CONSUME, group));
+  }
+
+  private CompletableFuture<Group> administered(Caller caller, String name) {
+    return groups.get(name).thenApply(group -> permitted(caller, Action.ADMINISTER, group));
+  }
+
+  private CompletableFuture<GroupDescription> create(Caller caller, CreateGroupRequest request) {
+    String name = GroupDefinition.name(request.getName());
+    GroupSettings settings = GroupDefinition.created(request.getSettings());
+    settings
+        .getSubjectsList()
+        .forEach(subjects -> caller.require(Action.ADMINISTER, SubjectPattern.accepted(subjects)));
+    return groups
+        .create(name, settings, request.getStart())
+        .thenCompose(done -> groups.describe(name, false));
+  }
+
+  private CompletableFuture<ListGroupsResponse> list(Caller caller, ListGroupsRequest request) {
+    return list(
+        caller,
+        request.getPageToken(),
+        SubjectAdmin.pageSize(request.getPageSize()),
+        ListGroupsResponse.newBuilder());
+  }
+
+  /** Fills a page. It does not end at a hidden group, because the token would reveal its name. */
+  private CompletableFuture<ListGroupsResponse> list(
+      Caller caller, String afterName, int pageSize, ListGroupsResponse.Builder page) {
+    return groups
+        .list(afterName, SubjectAdmin.MAX_PAGE_SIZE)
+        .thenCompose(
+            found -> {
+              found.stream()
+                  .filter(group -> isVisible(caller, group.getSettings()))
+                  .limit((long) pageSize - page.getGroupsCount())
+                  .forEachOrdered(page::addGroups);
+              if (page.getGroupsCount() == pageSize) {
+                return completedFuture(
+                    page.setNextPageToken(page.getGroups(pageSize - 1).getName()).build());
+              }
+              return found.size() < SubjectAdmin.MAX_PAGE_SIZE
+                  ? completedFuture(page.build())
+                  : list(caller, found.get(found.size() - 1).getName(), pageSize, page);
+            });
+  }
+
+  private CompletableFuture<GroupDescription> describe(
+      Caller caller, DescribeGroupRequest request) {
+    return visible(caller, request.getName())
+        .thenCompose(group -> groups.describe(group.name(), true));
+  }
+
+  private CompletableFuture<GroupDescription> update(Caller caller, UpdateGroupRequest request) {
+    return administered(caller, request.getName())
+        .thenCompose(group -> groups.update(group, request.getSettings()))
+        .thenCompose(done -> groups.describe(request.getName(), false));
+  }
+
+  private CompletableFuture<GroupDescription> seek(Caller caller, SeekGroupRequest request) {
+    if (!request.hasMessage()
+        && request.getStart().getStartCase() == GroupStart.StartCase.START_NOT_SET) {
+      throw new BrokerException(
+          Reason.GROUP_INVALID,
+          "the request does not say where to seek; give a start, or a subject and an id");
+    }
+    SubjectId to = request.getMessage();
+    return administered(caller, request.getName())
+        .thenCompose(
+            group ->
+                request.hasMessage()
+                    ? groups
+                        .apply(group, step(Step.Kind.SEEK, group, to.getSubject(), to.getId()))
+                        .thenAccept(done -> {})
+                    : groups.seek(group, request.getStart()))
+        .thenCompose(done -> groups.describe(request.getName(), true));
+  }
+
+  private static Step step(Step.Kind kind, Group group, String name, long id) {
+    Subject subject = new Subject(name);
+    if (!group.covers(subject)) {
+      throw new BrokerException(
+          Reason.GROUP_INVALID,
+          "group \"%s\" does not have the subject \"%s\"; its subjects are %s"
+              .formatted(
+                  group.name(), subject, String.join(", ", group.settings().getSubjectsList())));
+    }
+    return Step.of(kind, subject, WireFormat.id(id));
+  }
+
+  private CompletableFuture<DeleteGroupResponse> delete(Caller caller, DeleteGroupRequest request) {
+    return administered(caller, request.getName())
+        .thenCompose(groups::delete)
+        .thenApply(done -> DeleteGroupResponse.getDefaultInstance());
+  }
+
+  private CompletableFuture<ListDeadLettersResponse> listDeadLetters(
+      Caller caller, ListDeadLettersRequest request) {
+    int pageSize = SubjectAdmin.pageSize(request.getPageSize());
+    SubjectId after = letterIn(request.getPageToken());
+    return groups
+        .get(request.getGroup())
+        // Reasons often quote the message, so seeing the subjects is not enough.
+        .thenApply(
+            group ->
+                permitted(
+                    caller,
+                    caller.mayDoAll(Action.ADMINISTER, group.patterns())
+                        ? Action.ADMINISTER
+                        : Action.CONSUME,
+                    group))
+        .thenCompose(group -> groups.deadLetters(group, after, pageSize))
+        .thenApply(
+            letters ->
+                ListDeadLettersResponse.newBuilder()
+                    .addAllDeadLetters(letters)
+                    .setNextPageToken(
+                        letters.size() < pageSize ? "" : token(letters.get(pageSize - 1)))
+                    .build());
+  }
+
+  private static String token(DeadLetter last) {
+    return Base64.getUrlEncoder()
+        .withoutPadding()
+        .encodeToString(
+            SubjectId.newBuilder()
+                .setSubject(last.getSubject())
+                .setId(last.getId())
+                .build()
+                .toByteArray());
+  }
+
+  private static SubjectId letterIn(String token) {
+    try {
+      return SubjectId.parseFrom(Base64.getUrlDecoder().decode(token));
+    } catch (IllegalArgumentException | InvalidProtocolBufferException e) {
+      throw SubjectAdmin.tokenInvalid();
+    }
+  }
+
+  private CompletableFuture<DeadLetter> readDeadLetter(Caller caller, DeadLetterRequest request) {
+    Subject subject = new Subject(request.getSubject());
+    long id = WireFormat.id(request.getId());
+    return groups
+        .get(request.getGroup())
+        .thenApply(
+            group ->
+                permitted(
+                    caller,
+                    caller.mayDoAll(Action.FETCH, group.patterns()) ? Action.FETCH : Action.CONSUME,
+                    group))
+        .thenCompose(group -> groups.deadLetter(group, subject, id))
+        .thenApply(found -> found.orElseThrow(() -> notFound(request)));
+  }
+
+  private CompletableFuture<ResendDeadLetterResponse> resend(
+      Caller caller, DeadLetterRequest request) {
+    return remove(caller, Step.Kind.RESEND, request)
+        .thenApply(id -> ResendDeadLetterResponse.newBuilder().setId(id).build());
+  }
+
+  private CompletableFuture<DropDeadLetterResponse> drop(Caller caller, DeadLetterRequest request) {
+    return remove(caller, Step.Kind.DROP, request)
+        .thenApply(done -> DropDeadLetterResponse.getDefaultInstance());
+  }
+
+  private CompletableFuture<Long> remove(Caller caller, Step.Kind kind, DeadLetterRequest request) {
+    return administered(caller, request.getGroup())
+        .thenCompose(
+            group -> groups.apply(group, step(kind, group, request.getSubject(), request.getId())))
+        .thenCompose(
+            result -> result == 0 ? failedFuture(notFound(request)) : completedFuture(result));
+  }
+
+  private static BrokerException notFound(DeadLetterRequest request) {
+    return new BrokerException(
+        Reason.DEAD_LETTER_NOT_FOUND,
+        "group \"%s\" has no dead letter for message %s of \"%s\"; it was never parked, or has been resent or dropped"
+            .formatted(request.getGroup(), request.getId(), request.getSubject()));
+  }
+}

@@ -1,0 +1,134 @@
+package org.raftbroker.server.grpc;
+
+import com.google.protobuf.UnknownFieldSet;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.SettleResult;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.peer.Verdict;
+
+/**
+ * Validates what workers send, and encodes what they receive. Each check throws the {@link
+ * BrokerException} that the contract names.
+ */
+final class WorkerFormat {
+  private static final int MAX_CONCURRENCY = 10_000;
+  private static final int MAX_NAME_BYTES = 128;
+  private static final int MAX_SETTLEMENTS = 10_000;
+  private static final int MAX_REASON_CHARACTERS = 256;
+
+  private WorkerFormat() {}
+
+  /** Returns a worker with its defaults. */
+  static Worker checked(Worker worker, String address) {
+    if (worker.getConcurrency() < 0 || worker.getConcurrency() > MAX_CONCURRENCY) {
+      throw invalid(
+          "concurrency",
+          "concurrency is %s; give 1 to %s (0 means 1)"
+              .formatted(worker.getConcurrency(), MAX_CONCURRENCY));
+    }
+    if (worker.getNameBytes().size() > MAX_NAME_BYTES) {
+      throw invalid(
+          "name",
+          "name has %s bytes, the limit is %s; shorten it"
+              .formatted(worker.getNameBytes().size(), MAX_NAME_BYTES));
+    }
+    return Worker.newBuilder()
+        .setGroup(worker.getGroup())
+        .setName(worker.getName().isEmpty() ? address : worker.getName())
+        .setConcurrency(Math.max(1, worker.getConcurrency()))
+        .setSession(
+            worker.getSession() == 0 ? ThreadLocalRandom.current().nextLong() : worker.getSession())
+        .setReconnects(worker.getReconnects())
+        .addAllHeld(worker.getHeldList().stream().map(WorkerFormat::checked).toList())
+        .build();
+  }
+
+  static BrokerException invalid(String field, String message) {
+    return new BrokerException(Reason.WORKER_INVALID, message, Map.of(ErrorStatus.FIELD, field));
+  }
+
+  /**
+   * Returns settlements with shortened reasons, and without fields that this version does not know.
+   */
+  static List<Settlement> checked(List<Settlement> settlements, int minCount) {
+    if (settlements.size() < minCount || settlements.size() > MAX_SETTLEMENTS) {
+      throw new BrokerException(
+          Reason.SETTLEMENT_INVALID,
+          "the request has %s settlements; send %s to %s"
+              .formatted(settlements.size(), minCount, MAX_SETTLEMENTS));
+    }
+    return settlements.stream().map(WorkerFormat::checked).toList();
+  }
+
+  private static Settlement checked(Settlement settlement) {
+    if (settlement.getAction() == Settlement.Action.ACTION_UNSPECIFIED
+        || settlement.getAction() == Settlement.Action.UNRECOGNIZED) {
+      throw new BrokerException(
+          Reason.SETTLEMENT_INVALID,
+          "a settlement has no known action; use DONE, RETRY, RELEASE, PARK or EXTEND");
+    }
+    if (settlement.getMillis() < 0 || settlement.getMillis() > WireFormat.MAX_DELAY_MILLIS) {
+      throw new BrokerException(
+          Reason.SETTLEMENT_INVALID,
+          "millis is %s; give 0 to %s (366 days)"
+              .formatted(settlement.getMillis(), WireFormat.MAX_DELAY_MILLIS));
+    }
+    String reason = settlement.getReason();
+    boolean isLong = reason.codePointCount(0, reason.length()) > MAX_REASON_CHARACTERS;
+    return Settlement.newBuilder()
+        .setLease(checked(settlement.getLease()))
+        .setAction(settlement.getAction())
+        .setMillis(settlement.getMillis())
+        .setReason(
+            isLong
+                ? reason.substring(0, reason.offsetByCodePoints(0, MAX_REASON_CHARACTERS))
+                : reason)
+        .build();
+  }
+
+  private static Lease checked(Lease lease) {
+    if (lease.getId() < 1 || lease.getAttempt() < 1) {
+      throw new BrokerException(
+          Reason.SETTLEMENT_INVALID,
+          "a lease has id %s and attempt %s; return the lease of the message unchanged"
+              .formatted(lease.getId(), lease.getAttempt()));
+    }
+    var unused = new Subject(lease.getSubject());
+    return lease.getUnknownFields().isEmpty()
+        ? lease
+        : lease.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
+  }
+
+  /** Returns the result of a settlement, and reports a refusal to the observer. */
+  static SettleResult result(
+      Lease lease, Verdict verdict, RequestObserver observer, String method) {
+    SettleResult.Builder result =
+        SettleResult.newBuilder().setToken(lease.getToken()).setId(lease.getId());
+    if (verdict != Verdict.SETTLED) {
+      String which =
+          "attempt %s of message %s of \"%s\""
+              .formatted(lease.getAttempt(), lease.getId(), lease.getSubject());
+      ErrorStatus error =
+          ErrorStatus.of(
+              verdict == Verdict.OUT_OF_ORDER
+                  ? new BrokerException(
+                      Reason.SETTLED_OUT_OF_ORDER,
+                      which + " is not the first of its run; settle the earlier ones before it")
+                  : new BrokerException(
+                      Reason.LEASE_LOST,
+                      "the lease for "
+                          + which
+                          + " has expired or was settled before; extend leases in time, or give the group a longer one"));
+      observer.onError(method, error.code(), error.reason());
+      result.setError(error.proto());
+    }
+    return result.build();
+  }
+}

@@ -1,0 +1,163 @@
+package org.raftbroker.server.peer;
+
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchRequest;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.LinkRequest;
+import org.raftbroker.proto.peer.LinkResponse;
+import org.raftbroker.proto.peer.MatchAnswer;
+import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.server.dispatch.Dispatcher;
+import org.raftbroker.server.dispatch.Link;
+import org.raftbroker.server.wildcard.Matches;
+
+/**
+ * This node's links to one peer, on one stream. When the stream ends, all its links do. Any thread;
+ * nothing blocks.
+ */
+public final class LinkStream {
+  /** A read of a pattern waits 3 s for messages, and may then wait for the archive. */
+  private static final long MATCH_TIMEOUT_SECONDS = 7;
+
+  private final String peer;
+  private final @Nullable ClientCall<LinkRequest, LinkResponse> call;
+
+  // Guarded by this.
+  private final Map<Long, Consumer<LinkResponse>> receivers = new HashMap<>();
+  private long lastKey;
+  private @Nullable BrokerException ended;
+
+  /**
+   * @param call not started; null if the peer is unknown, so that each link ends at once
+   */
+  LinkStream(String peer, @Nullable ClientCall<LinkRequest, LinkResponse> call) {
+    this.peer = peer;
+    this.call = call;
+  }
+
+  LinkStream start() {
+    if (call == null) {
+      end("no way to it");
+    } else {
+      call.start(new Listener(), new Metadata());
+      // Each link limits what it is sent.
+      call.request(Integer.MAX_VALUE);
+    }
+    return this;
+  }
+
+  synchronized boolean hasEnded() {
+    return ended != null;
+  }
+
+  /** Connects a worker as {@link Dispatcher#attach} does. */
+  public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
+    long key =
+        open(
+            LinkRequest.newBuilder().setAttach(attach),
+            frame -> frames.accept(frame.getDispatch()));
+    return new Link() {
+      @Override
+      public void send(DispatchRequest request) {
+        LinkStream.this.send(LinkRequest.newBuilder().setKey(key).setDispatch(request));
+      }
+
+      @Override
+      public void close() {
+        forget(key);
+        LinkStream.this.send(LinkRequest.newBuilder().setKey(key).setClose(true));
+      }
+    };
+  }
+
+  /** Reads as {@link Matches#read} does; fails if the peer does not answer in time. */
+  public CompletableFuture<MatchAnswer> match(MatchQuestion question) {
+    CompletableFuture<MatchAnswer> answer = new CompletableFuture<>();
+    long key =
+        open(
+            LinkRequest.newBuilder().setMatch(question),
+            frame ->
+                answer.complete(
+                    frame.hasMatch()
+                        ? frame.getMatch()
+                        : MatchAnswer.newBuilder()
+                            .setRefusal(frame.getDispatch().getRefusal())
+                            .build()));
+    return answer
+        .orTimeout(MATCH_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+        .whenComplete((done, failure) -> forget(key));
+  }
+
+  private long open(LinkRequest.Builder first, Consumer<LinkResponse> receiver) {
+    BrokerException refusal;
+    synchronized (this) {
+      refusal = ended;
+      if (refusal == null) {
+        receivers.put(++lastKey, receiver);
+        send(first.setKey(lastKey));
+        return first.getKey();
+      }
+    }
+    receiver.accept(last(refusal));
+    return 0;
+  }
+
+  private synchronized void send(LinkRequest.Builder request) {
+    if (ended == null && call != null) {
+      call.sendMessage(request.build());
+    }
+  }
+
+  private synchronized void forget(long key) {
+    receivers.remove(key);
+  }
+
+  private void end(String why) {
+    BrokerException refusal =
+        new BrokerException(
+            Reason.NO_QUORUM, "the connection to " + peer + " has ended: " + why + "; retry later");
+    List<Consumer<LinkResponse>> open;
+    synchronized (this) {
+      ended = refusal;
+      open = List.copyOf(receivers.values());
+      receivers.clear();
+    }
+    open.forEach(receiver -> receiver.accept(last(refusal)));
+  }
+
+  private static LinkResponse last(BrokerException refusal) {
+    return LinkResponse.newBuilder()
+        .setDispatch(DispatchResponse.newBuilder().setRefusal(refusal.toProto()))
+        .build();
+  }
+
+  private final class Listener extends ClientCall.Listener<LinkResponse> {
+    @Override
+    public void onMessage(LinkResponse frame) {
+      Consumer<LinkResponse> receiver;
+      synchronized (LinkStream.this) {
+        receiver = receivers.get(frame.getKey());
+      }
+      if (receiver != null) {
+        receiver.accept(frame);
+      }
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+      end(status.getCode() + " " + status.getDescription());
+    }
+  }
+}

@@ -1,0 +1,106 @@
+package org.raftbroker.group;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.log.LogGroup;
+
+/**
+ * A queue of the messages of some subjects, as one shard knows it. Shard 0 has the original and the
+ * other shards have copies. Identities are random, so that no counter must outlive a deletion.
+ *
+ * @param settings with all fields set
+ * @param id new with each creation; dead letters belong to it
+ * @param epoch new with each creation and each seek of all subjects; cursors belong to it
+ * @param revision new with each change; never {@link #NO_REVISION}
+ * @param startMillis a subject without a cursor starts with the messages published at or after this
+ *     log time
+ * @param parked the number of dead letters in this shard
+ */
+public record Group(
+    String name,
+    GroupSettings settings,
+    long id,
+    long epoch,
+    long revision,
+    long createdAtMillis,
+    long startMillis,
+    long parked) {
+  /** The revision of a group that does not exist. */
+  public static final long NO_REVISION = 0;
+
+  public static long revisionOf(@Nullable Group group) {
+    return group == null ? NO_REVISION : group.revision;
+  }
+
+  public List<SubjectPattern> patterns() {
+    return settings.getSubjectsList().stream().map(SubjectPattern::accepted).toList();
+  }
+
+  /** Returns separate ranges of names that contain all its subjects. */
+  public List<String> prefixes() {
+    return SubjectPattern.separate(patterns().stream().map(SubjectPattern::prefix));
+  }
+
+  public boolean covers(Subject subject) {
+    for (String pattern : settings.getSubjectsList()) {
+      if (SubjectPattern.accepted(pattern).matches(subject)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  public boolean isOrdered() {
+    return !settings.getUnordered();
+  }
+
+  /** Returns the delay after a failed attempt, in milliseconds. */
+  public long backoffMillis(int attempt) {
+    // A delay has at most 27 bits, so 32 more cannot overflow.
+    return Math.min(
+        settings.getRetryMaxMillis(), settings.getRetryMinMillis() << Math.min(attempt - 1, 32));
+  }
+
+  public Group withSettings(GroupSettings changed, long newRevision) {
+    return new Group(name, changed, id, epoch, newRevision, createdAtMillis, startMillis, parked);
+  }
+
+  /** Returns the group without its cursors, starting again at a time. */
+  public Group soughtTo(long millis, long newRevision) {
+    return new Group(name, settings, id, newRevision, newRevision, createdAtMillis, millis, parked);
+  }
+
+  /** Returns the group with the values that differ from shard to shard. */
+  public Group inShard(long ownStartMillis, long ownParked) {
+    return new Group(
+        name, settings, id, epoch, revision, createdAtMillis, ownStartMillis, ownParked);
+  }
+
+  public LogGroup toProto() {
+    return LogGroup.newBuilder()
+        .setName(name)
+        .setSettings(settings)
+        .setId(id)
+        .setEpoch(epoch)
+        .setRevision(revision)
+        .setCreatedAtMillis(createdAtMillis)
+        .setStartMillis(startMillis)
+        .setParked(parked)
+        .build();
+  }
+
+  public static Group of(LogGroup proto) {
+    return new Group(
+        proto.getName(),
+        proto.getSettings(),
+        proto.getId(),
+        proto.getEpoch(),
+        proto.getRevision(),
+        proto.getCreatedAtMillis(),
+        proto.getStartMillis(),
+        proto.getParked());
+  }
+}

@@ -1,0 +1,83 @@
+package org.raftbroker.group;
+
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.DeadLetter;
+
+/**
+ * One change of a group in one subject.
+ *
+ * @param attempt the attempt that ends; the step is refused if the message is at another one
+ * @param until for {@code RETRY} and {@code RELEASE}, the time of the next attempt, in milliseconds
+ *     since the Unix epoch; for {@code SKIP}, the last id
+ * @param reason for {@code RETRY}, what went wrong
+ * @param deadLetter for {@code PARK}, with the content, because the message may have left the store
+ */
+public record Step(
+    Kind kind,
+    Subject subject,
+    long id,
+    int attempt,
+    long until,
+    String reason,
+    @Nullable DeadLetter deadLetter) {
+  /** What a step does. */
+  public enum Kind {
+    DONE,
+    /** Counts the attempt, and delays the next one. */
+    RETRY,
+    /** Delays the message without counting the attempt. */
+    RELEASE,
+    /** Settles the message and stores its dead letter. */
+    PARK,
+    /** Passes ids that have no message (any more), or are before the group's start. */
+    SKIP,
+    /** Makes the id the next one, and forgets everything else. */
+    SEEK,
+    /** Removes a dead letter. */
+    DROP,
+    /** Removes a dead letter and publishes its content. */
+    RESEND
+  }
+
+  public static Step done(Subject subject, long id, int attempt) {
+    return new Step(Kind.DONE, subject, id, attempt, 0, "", null);
+  }
+
+  public static Step retry(Subject subject, long id, int attempt, long atMillis, String reason) {
+    return new Step(Kind.RETRY, subject, id, attempt, atMillis, reason, null);
+  }
+
+  public static Step release(Subject subject, long id, int attempt, long atMillis) {
+    return new Step(Kind.RELEASE, subject, id, attempt, atMillis, "", null);
+  }
+
+  public static Step park(DeadLetter letter) {
+    return new Step(
+        Kind.PARK,
+        Subject.accepted(letter.getSubject()),
+        letter.getId(),
+        letter.getAttempts(),
+        0,
+        "",
+        letter);
+  }
+
+  public static Step skip(Subject subject, long fromId, long toId) {
+    return new Step(Kind.SKIP, subject, fromId, 0, toId, "", null);
+  }
+
+  /** Returns a step of an administrator: {@code SEEK}, {@code DROP} or {@code RESEND}. */
+  public static Step of(Kind kind, Subject subject, long id) {
+    return new Step(kind, subject, id, 0, 0, "", null);
+  }
+
+  /** Returns an upper bound of its bytes in the log. */
+  public int weight() {
+    int letter = deadLetter == null ? 0 : deadLetter.getSerializedSize();
+    return 48
+        + NewMessage.UTF8_BYTES_PER_CHAR * (subject.name().length() + reason.length())
+        + letter;
+  }
+}

@@ -1,0 +1,67 @@
+package org.raftbroker.message;
+
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/**
+ * Finds the values whose pattern matches a subject, with one lookup for each token of the subject.
+ * Only patterns with the same text before their first wildcard are compared one by one. Not
+ * thread-safe.
+ */
+public final class PatternIndex<T> {
+  private final Map<String, Set<Item<T>>> itemsByPrefix = new HashMap<>();
+
+  // Patterns are equal only if they are the same object.
+  private record Item<T>(SubjectPattern pattern, T value) {}
+
+  public void add(SubjectPattern pattern, T value) {
+    itemsByPrefix
+        .computeIfAbsent(pattern.prefix(), prefix -> new LinkedHashSet<>())
+        .add(new Item<>(pattern, value));
+  }
+
+  /** Removes a value that was added with the same pattern object, if it is still there. */
+  public void remove(SubjectPattern pattern, T value) {
+    itemsByPrefix.computeIfPresent(
+        pattern.prefix(),
+        (prefix, items) -> {
+          items.remove(new Item<>(pattern, value));
+          return items.isEmpty() ? null : items;
+        });
+  }
+
+  /** Returns a copy of all values. */
+  public List<T> values() {
+    return itemsByPrefix.values().stream().flatMap(Set::stream).map(Item::value).toList();
+  }
+
+  public boolean isEmpty() {
+    return itemsByPrefix.isEmpty();
+  }
+
+  /**
+   * Passes on a value once for each of its patterns that matches. The action must not change the
+   * index.
+   */
+  public void forEachMatch(Subject subject, Consumer<T> action) {
+    String name = subject.name();
+    int end = 0;
+    do {
+      forEachMatch(name.substring(0, end), subject, action);
+      end = name.indexOf('.', end) + 1;
+    } while (end > 0);
+    forEachMatch(name, subject, action);
+  }
+
+  private void forEachMatch(String prefix, Subject subject, Consumer<T> action) {
+    for (Item<T> item : itemsByPrefix.getOrDefault(prefix, Set.of())) {
+      if (item.pattern.matches(subject)) {
+        action.accept(item.value);
+      }
+    }
+  }
+}

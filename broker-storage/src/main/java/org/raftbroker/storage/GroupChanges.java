@@ -1,0 +1,29 @@
+package org.raftbroker.storage;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.DeadLetter;
+
+/**
+ * What one log entry changes in groups. In the maps, empty values are rows to delete.
+ *
+ * @param endedEpochs epochs whose cursors are deleted, including those that this entry changed
+ * @param endedGroups ids of groups whose dead letters are deleted, including those of this entry
+ */
+public record GroupChanges(
+    Map<String, Optional<Group>> groups,
+    Map<CursorKey, Cursor> cursors,
+    Map<DeadLetterKey, Optional<DeadLetter>> deadLetters,
+    List<Long> endedEpochs,
+    List<Long> endedGroups) {
+  public static final GroupChanges NONE =
+      new GroupChanges(Map.of(), Map.of(), Map.of(), List.of(), List.of());
+
+  public record CursorKey(long epoch, Subject subject) {}
+
+  public record DeadLetterKey(long groupId, Subject subject, long id) {}
+}

@@ -1,0 +1,19 @@
+package org.raftbroker.storage;
+
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.DeadLetter;
+
+/** The rows of a shard's groups, one at a time. May touch the disk. */
+public interface GroupView {
+  /** Returns a group; null if it does not exist. */
+  @Nullable Group group(String name);
+
+  /** Returns a copy of a group's cursor in a subject, which the caller may change. */
+  Cursor cursor(Group group, Subject subject);
+
+  /** Returns a dead letter with its body and headers; null if it does not exist. */
+  @Nullable DeadLetter deadLetter(Group group, Subject subject, long id);
+}

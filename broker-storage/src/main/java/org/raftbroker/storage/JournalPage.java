@@ -1,0 +1,20 @@
+package org.raftbroker.storage;
+
+import java.util.List;
+import org.raftbroker.message.Subject;
+
+/**
+ * A part of a shard's journal, which lists the ids of its newest messages in publish order.
+ *
+ * @param next where the next page begins
+ * @param isLast whether it reaches the last entry that the replica had applied
+ */
+public record JournalPage(List<Run> runs, JournalPosition next, boolean isLast) {
+  /**
+   * Messages of one subject that an entry published one after the other.
+   *
+   * @param bytes the size of their frames
+   * @param position before the first of them
+   */
+  public record Run(Subject subject, long fromId, long toId, int bytes, JournalPosition position) {}
+}

@@ -1,0 +1,142 @@
+package org.raftbroker.storage.rocksdb;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogGroup;
+import org.raftbroker.storage.GroupChanges;
+import org.raftbroker.storage.GroupChanges.CursorKey;
+import org.raftbroker.storage.GroupChanges.DeadLetterKey;
+import org.raftbroker.storage.GroupView;
+import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
+
+/**
+ * Groups, their cursors and their dead letters on disk. Nothing is kept in memory. Any thread may
+ * read.
+ */
+record GroupRows(Database db) implements GroupView {
+  @Override
+  public @Nullable Group group(String name) {
+    byte[] row = db.get(groupKey(name));
+    return row == null ? null : Group.of(parse(LogGroup.parser(), row));
+  }
+
+  List<Group> groups(String afterName, int limit) {
+    return db.list(
+        db.rows,
+        groupKey(afterName + '\0'),
+        Rows.after(Rows.GROUP),
+        limit,
+        row -> Group.of(parse(LogGroup.parser(), row.value())));
+  }
+
+  @Override
+  public Cursor cursor(Group group, Subject subject) {
+    return Cursor.decode(db.get(cursorKey(group.epoch(), subject)));
+  }
+
+  @Override
+  public @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
+    byte[] letter = db.get(deadKey(Rows.DEAD_LETTER, group.id(), subject.name(), id));
+    byte[] content =
+        letter == null ? null : db.get(deadKey(Rows.DEAD_CONTENT, group.id(), subject.name(), id));
+    return letter == null || content == null
+        ? null
+        : parse(DeadLetter.parser(), content).toBuilder()
+            .mergeFrom(parse(DeadLetter.parser(), letter))
+            .build();
+  }
+
+  List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
+    return db.list(
+        db.rows,
+        deadKey(Rows.DEAD_LETTER, group.id(), afterSubject, afterId + 1),
+        Rows.after(Rows.DEAD_LETTER, group.id()),
+        limit,
+        row -> parse(DeadLetter.parser(), row.value()));
+  }
+
+  void write(WriteBatch batch, GroupChanges changes) throws RocksDBException {
+    for (Map.Entry<String, Optional<Group>> changed : changes.groups().entrySet()) {
+      write(batch, groupKey(changed.getKey()), changed.getValue().map(Group::toProto));
+    }
+    for (Map.Entry<CursorKey, Cursor> changed : changes.cursors().entrySet()) {
+      if (changed.getValue().isStarted()) {
+        batch.put(
+            cursorKey(changed.getKey().epoch(), changed.getKey().subject()),
+            changed.getValue().encode());
+      }
+    }
+    for (Map.Entry<DeadLetterKey, Optional<DeadLetter>> changed :
+        changes.deadLetters().entrySet()) {
+      DeadLetterKey key = changed.getKey();
+      // Two rows, so that a list does not read bodies.
+      write(
+          batch,
+          deadKey(Rows.DEAD_LETTER, key.groupId(), key.subject().name(), key.id()),
+          changed.getValue().map(letter -> letter.toBuilder().clearBody().clearHeaders().build()));
+      write(
+          batch,
+          deadKey(Rows.DEAD_CONTENT, key.groupId(), key.subject().name(), key.id()),
+          changed
+              .getValue()
+              .map(
+                  letter ->
+                      DeadLetter.newBuilder()
+                          .setBody(letter.getBody())
+                          .putAllHeaders(letter.getHeadersMap())
+                          .build()));
+    }
+    for (long epoch : changes.endedEpochs()) {
+      deleteAll(batch, Rows.CURSOR, epoch);
+    }
+    for (long groupId : changes.endedGroups()) {
+      deleteAll(batch, Rows.DEAD_LETTER, groupId);
+      deleteAll(batch, Rows.DEAD_CONTENT, groupId);
+    }
+  }
+
+  private static void write(WriteBatch batch, byte[] key, Optional<MessageLite> value)
+      throws RocksDBException {
+    if (value.isPresent()) {
+      batch.put(key, value.get().toByteArray());
+    } else {
+      batch.delete(key);
+    }
+  }
+
+  private static void deleteAll(WriteBatch batch, byte tag, long number) throws RocksDBException {
+    batch.deleteRange(Rows.numbers(tag, number), Rows.after(tag, number));
+  }
+
+  private static byte[] groupKey(String name) {
+    return Rows.numbersAndText(name, Rows.GROUP);
+  }
+
+  private static byte[] cursorKey(long epoch, Subject subject) {
+    return Rows.numbersAndText(subject.name(), Rows.CURSOR, epoch);
+  }
+
+  private static byte[] deadKey(byte tag, long groupId, String subject, long id) {
+    byte[] beginning = Rows.numbersAndText(subject + '\0', tag, groupId);
+    return ByteBuffer.allocate(beginning.length + 8).put(beginning).putLong(id).array();
+  }
+
+  private static <T> T parse(Parser<T> parser, byte[] row) {
+    try {
+      return parser.parseFrom(row);
+    } catch (InvalidProtocolBufferException e) {
+      throw new IllegalStateException("a row of a group cannot be decoded", e);
+    }
+  }
+}

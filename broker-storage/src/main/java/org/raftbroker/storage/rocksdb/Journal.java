@@ -1,0 +1,187 @@
+package org.raftbroker.storage.rocksdb;
+
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.ShardReader;
+import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
+
+/**
+ * The ids of a shard's newest messages in publish order, one row for each log entry. Messages are
+ * stored by subject, so only the journal can tell what is new in a million subjects.
+ *
+ * <p>It has two halves; when the newer one is full, the older one is dropped. Replicas may differ
+ * in how far they reach back. Only the apply thread writes; any thread may read.
+ */
+final class Journal {
+  /**
+   * Enough for five million messages if each goes to another subject; with fewer subjects, for
+   * more.
+   */
+  static final long DEFAULT_BYTES = 256L << 20;
+
+  /** One read passes over at most this much, so that other reads get their turn. */
+  private static final int MAX_READ_BYTES = 256 << 10;
+
+  private static final int KEY_BYTES = 17;
+
+  private final Database db;
+  private final long halfBytes;
+
+  // The journal is complete from here on.
+  private volatile JournalPosition horizon;
+
+  // Where the newer half begins, and its size. Only touched on the apply thread.
+  private JournalPosition middle;
+  private long newerBytes;
+
+  /**
+   * @param end after the store's last message; a store without a journal begins one there
+   */
+  Journal(Database db, long maxBytes, JournalPosition end) {
+    this.db = db;
+    this.halfBytes = maxBytes / 2;
+    byte[] row = db.get(Rows.numbers(Rows.HORIZON));
+    ByteBuffer in = row == null ? null : ByteBuffer.wrap(row);
+    this.horizon = in == null ? end : new JournalPosition(in.getLong(), in.getLong(), 0);
+    this.middle = in == null ? end : new JournalPosition(in.getLong(), in.getLong(), 0);
+    this.newerBytes = in == null ? 0 : in.getLong();
+  }
+
+  void write(WriteBatch batch, Changes changes) throws RocksDBException {
+    JournalPosition here = new JournalPosition(changes.timeMillis(), changes.logIndex(), 0);
+    boolean adopts =
+        !changes.subjects().isEmpty()
+            && changes.archive().incarnation().number() != 0
+            && !changes.archive().open();
+    if (adopts) {
+      // The archive has messages that this log never saw.
+      middle = here;
+      horizon = here;
+    } else if (changes.messages().isEmpty()) {
+      return;
+    }
+    if (newerBytes >= halfBytes) {
+      horizon = middle; // before the rows disappear
+      batch.deleteRange(Rows.numbers(Rows.JOURNAL), key(middle));
+      middle = here;
+      newerBytes = 0;
+    }
+    byte[] row = encode(changes.messages());
+    batch.put(key(here), row);
+    newerBytes += KEY_BYTES + row.length;
+    batch.put(
+        Rows.numbers(Rows.HORIZON),
+        ByteBuffer.allocate(40)
+            .putLong(horizon.timeMillis())
+            .putLong(horizon.logIndex())
+            .putLong(middle.timeMillis())
+            .putLong(middle.logIndex())
+            .putLong(newerBytes)
+            .array());
+  }
+
+  /** Reads as {@link ShardReader#journal} does, up to {@code end}. */
+  @Nullable JournalPage read(
+      JournalPosition from, JournalPosition end, Predicate<Subject> wanted, int maxRuns) {
+    List<JournalPage.Run> runs = new ArrayList<>();
+    JournalPosition[] next = {end.atLeast(from)};
+    int[] bytes = {0};
+    if (from.compareTo(end) < 0) {
+      db.scan(
+          db.rows,
+          key(from),
+          key(end),
+          row -> {
+            JournalPosition entry =
+                new JournalPosition(Rows.number(row.key(), 0), Rows.number(row.key(), 1), 0);
+            if (runs.size() >= maxRuns || bytes[0] >= MAX_READ_BYTES) {
+              next[0] = entry;
+              return false;
+            }
+            bytes[0] += KEY_BYTES + row.value().length;
+            decode(entry, row.value(), from, wanted, runs);
+            return true;
+          });
+    }
+    // After the scan, because its rows may have been dropped meanwhile.
+    return from.compareTo(horizon) < 0
+        ? null
+        : new JournalPage(runs, next[0], next[0].compareTo(end) >= 0);
+  }
+
+  private static byte[] key(JournalPosition position) {
+    return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
+  }
+
+  /** Writes the subject, first id, number of messages and bytes of each run. */
+  private static byte[] encode(List<StoredMessage> messages) {
+    ByteArrayOutputStream row = new ByteArrayOutputStream();
+    CodedOutputStream out = CodedOutputStream.newInstance(row, 512);
+    try {
+      int end;
+      for (int from = 0; from < messages.size(); from = end) {
+        StoredMessage first = messages.get(from);
+        int bytes = 0;
+        for (end = from;
+            end < messages.size()
+                && messages.get(end).id() == first.id() + end - from
+                && messages.get(end).subject().equals(first.subject());
+            end++) {
+          bytes += messages.get(end).frame().length;
+        }
+        out.writeStringNoTag(first.subject().name());
+        out.writeInt64NoTag(first.id());
+        out.writeInt32NoTag(end - from);
+        out.writeInt32NoTag(bytes);
+      }
+      out.flush();
+    } catch (IOException e) {
+      throw new IllegalStateException("an array stream does not fail", e);
+    }
+    return row.toByteArray();
+  }
+
+  private static void decode(
+      JournalPosition entry,
+      byte[] row,
+      JournalPosition from,
+      Predicate<Subject> wanted,
+      List<JournalPage.Run> runs) {
+    int passed = entry.compareTo(from) < 0 ? from.offset() : 0;
+    CodedInputStream in = CodedInputStream.newInstance(row);
+    try {
+      for (int offset = 0; !in.isAtEnd(); ) {
+        Subject subject = Subject.accepted(in.readString());
+        long fromId = in.readInt64();
+        int count = in.readInt32();
+        int bytes = in.readInt32();
+        int skipped = Math.max(0, passed - offset);
+        if (skipped < count && wanted.test(subject)) {
+          runs.add(
+              new JournalPage.Run(
+                  subject,
+                  fromId + skipped,
+                  fromId + count - 1,
+                  bytes,
+                  entry.plus((long) offset + skipped)));
+        }
+        offset += count;
+      }
+    } catch (IOException e) {
+      throw new IllegalStateException("a row of the journal cannot be decoded", e);
+    }
+  }
+}
