@@ -1,10 +1,10 @@
 package org.raftbroker.server.config;
 
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
@@ -25,15 +25,15 @@ public record NodeIdentity(String id, Path dataDir, Map<String, Address> address
     if (id.isEmpty()) {
       yaml.problem("id", "missing; give the member id of this node");
     }
-    String dataDir = yaml.text("dataDir", "");
-    if (dataDir.isBlank()) {
+    if (yaml.text("dataDir", "").isBlank()) {
       yaml.problem("dataDir", "missing; give the directory for this node's log and store");
     }
+    Path dataDir = Objects.requireNonNullElse(yaml.path("dataDir"), Path.of(""));
     Map<String, Address> addresses = new LinkedHashMap<>();
     for (String key : List.of("grpc", "raft", "http", "gossip")) {
       Addresses.readAdvertised(yaml, key).ifPresent(address -> addresses.put(key, address));
     }
-    return new NodeIdentity(id, path(yaml, dataDir), addresses);
+    return new NodeIdentity(id, dataDir, addresses);
   }
 
   /** Returns this node as a member with the addresses given here; empty if one is missing. */
@@ -52,14 +52,5 @@ public record NodeIdentity(String id, Path dataDir, Map<String, Address> address
     return addresses.keySet().stream()
         .filter(key -> !String.valueOf(addresses.get(key)).equals(texts.get(key)))
         .toList();
-  }
-
-  private static Path path(ConfigSection yaml, String dataDir) {
-    try {
-      return Path.of(dataDir);
-    } catch (InvalidPathException e) {
-      yaml.problem("dataDir", "must be a path: " + e.getReason());
-      return Path.of("");
-    }
   }
 }
