@@ -111,6 +111,7 @@ public final class BrokerService {
     long arrivedNanos = System.nanoTime();
     NewMessage message = checked(caller, request);
     Shard shard = shards.of(message.subject());
+    WireFormat.checkBody(message, shard.settings(message.subject()));
     quotas.requireRate(message.subject());
     quotas.store(message.subject(), request);
     CompletableFuture<Outcome> outcome = shard.publish(List.of(message));
@@ -134,7 +135,6 @@ public final class BrokerService {
   private NewMessage checked(Caller caller, PublishRequest request) {
     NewMessage message = wire.toNewMessage(request);
     caller.require(Action.PUBLISH, message.subject());
-    WireFormat.checkBody(message, shards.of(message.subject()).settings(message.subject()));
     return message;
   }
 

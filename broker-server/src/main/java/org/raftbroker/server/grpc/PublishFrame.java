@@ -59,10 +59,13 @@ final class PublishFrame {
     }
     PublishFrame frame = new PublishFrame(requests.size(), tracer);
     @Nullable NewMessage[] valid = new @Nullable NewMessage[requests.size()];
+    Shard[] shardOfValid = new Shard[requests.size()];
     for (int i = 0; i < valid.length; i++) {
       NewMessage message;
       try {
         message = check.apply(requests.get(i));
+        shardOfValid[i] = shards.of(message.subject());
+        WireFormat.checkBody(message, shardOfValid[i].settings(message.subject()));
       } catch (BrokerException refusal) {
         frame.errors[i] = ErrorStatus.of(refusal);
         continue;
@@ -80,13 +83,17 @@ final class PublishFrame {
                   + " (limits.maxBodyBytes); send smaller frames",
               frame.bodyBytes, limits.maxBodyBytes()));
     }
-    frame.split(requests, valid, quotas, shards);
+    frame.split(requests, valid, shardOfValid, quotas, shards.all().size());
     return frame;
   }
 
   private void split(
-      List<PublishRequest> requests, @Nullable NewMessage[] valid, Quotas quotas, Shards shards) {
-    @Nullable Part[] partByShard = new @Nullable Part[shards.all().size()];
+      List<PublishRequest> requests,
+      @Nullable NewMessage[] valid,
+      Shard[] shardOfValid,
+      Quotas quotas,
+      int shards) {
+    @Nullable Part[] partByShard = new @Nullable Part[shards];
     for (int i = 0; i < valid.length; i++) {
       NewMessage message = valid[i];
       if (message == null) {
@@ -100,7 +107,7 @@ final class PublishFrame {
         bodyBytes -= message.body().size();
         continue;
       }
-      Shard shard = shards.of(message.subject());
+      Shard shard = shardOfValid[i];
       Part part = partByShard[shard.number()];
       if (part == null) {
         part = new Part(shard, valid.length - i);
