@@ -175,7 +175,7 @@ class SecuredPortsTest {
     byte[] headers = HexFormat.of().parseHex("838784"); // POST, https, /
     List<Socket> strangers = new ArrayList<>();
     try {
-      for (int i = 0; i < 12; i++) {
+      for (int i = 0; i < 20; i++) {
         var socket =
             (SSLSocket)
                 cluster

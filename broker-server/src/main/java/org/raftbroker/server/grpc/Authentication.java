@@ -6,6 +6,7 @@ import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
+import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.Queue;
@@ -17,9 +18,9 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.transport.CallBudget;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
-import org.raftbroker.server.transport.Strangers;
 import org.raftbroker.tls.Holder;
 
 /** Starts a call only after its caller is known. Runs on event loops and never blocks. */
@@ -27,7 +28,6 @@ record Authentication(
     Access access,
     ClientCertificates certificates,
     ConnectionLimit connections,
-    Strangers strangers,
     EventLoops loops,
     RequestObserver observer)
     implements ServerInterceptor {
@@ -110,13 +110,22 @@ record Authentication(
       ErrorStatus.of(refusal).end(call, observer);
       return new ServerCall.Listener<>() {};
     }
-    strangers.admit(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
+    CallBudget.admit(call.getAttributes(), client(call, caller.join()));
     Context before = known.attach();
     try {
       return next.startCall(call, headers);
     } finally {
       known.detach(before);
     }
+  }
+
+  /** Returns who pays for a call's memory. Without security, only addresses tell clients apart. */
+  private String client(ServerCall<?, ?> call, Caller caller) {
+    return !certificates.exist()
+            && call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR)
+                instanceof InetSocketAddress from
+        ? from.getHostString()
+        : caller.principal().name();
   }
 
   /**

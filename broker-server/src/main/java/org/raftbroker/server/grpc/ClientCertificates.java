@@ -15,7 +15,7 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.server.transport.Strangers;
+import org.raftbroker.server.transport.CallBudget;
 import org.raftbroker.tls.Holder;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.Pem;
@@ -38,15 +38,13 @@ final class ClientCertificates extends ServerTransportFilter {
   private static final int MAX_REMEMBERED = 1_000;
 
   private final @Nullable NodeCertificates certificates;
-  private final Strangers strangers;
   private final Cache<String, Holder> forwarded =
       CacheBuilder.newBuilder()
           .maximumSize(MAX_REMEMBERED)
           .expireAfterWrite(Duration.ofMinutes(1))
           .build();
 
-  ClientCertificates(@Nullable NodeCertificates certificates, Strangers strangers) {
-    this.strangers = strangers;
+  ClientCertificates(@Nullable NodeCertificates certificates) {
     this.certificates = certificates;
   }
 
@@ -58,7 +56,7 @@ final class ClientCertificates extends ServerTransportFilter {
       if (holder == null) {
         return connection;
       }
-      strangers.admit(connection.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
+      CallBudget.admit(connection, holder.toString());
       return connection.toBuilder().set(HOLDER, holder).build();
     } catch (CertificateException e) {
       log.atDebug()
@@ -66,6 +64,11 @@ final class ClientCertificates extends ServerTransportFilter {
           .log("a certificate is no longer valid; its connection counts as one without");
       return connection;
     }
+  }
+
+  /** Returns whether the cluster is secured. */
+  boolean exist() {
+    return certificates != null;
   }
 
   static @Nullable Holder ofConnection(ServerCall<?, ?> call) {

@@ -9,7 +9,6 @@ import io.grpc.protobuf.services.HealthStatusManager;
 import io.grpc.protobuf.services.ProtoReflectionService;
 import io.grpc.protobuf.services.ProtoReflectionServiceV1;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandler;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -23,10 +22,10 @@ import org.raftbroker.server.access.Access;
 import org.raftbroker.server.cluster.ClusterService;
 import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerService;
+import org.raftbroker.server.transport.CallBudget;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
-import org.raftbroker.server.transport.Strangers;
 import org.raftbroker.tls.NodeCertificates;
 
 /**
@@ -70,20 +69,16 @@ public final class GrpcServer {
       RequestObserver observer) {
     this.broker = broker;
     NodeCertificates certificates = credentials.node().certificates();
-    Strangers strangers = new Strangers();
-    ChannelHandler[] ofPort =
-        certificates == null
-            ? new ChannelHandler[] {connections}
-            : new ChannelHandler[] {connections, strangers};
-    ClientCertificates ofClients = new ClientCertificates(certificates, strangers);
-    Authentication clients =
-        new Authentication(access, ofClients, connections, strangers, loops, observer);
+    CallBudget budget = new CallBudget();
+    ClientCertificates ofClients = new ClientCertificates(certificates);
+    Authentication clients = new Authentication(access, ofClients, connections, loops, observer);
     PeersOnly nodes = new PeersOnly(credentials, observer);
     NettyServerBuilder builder =
         loops
             .serve(
                 NettyServerBuilder.forAddress(new InetSocketAddress(listen.host(), listen.port())),
-                ofPort)
+                connections,
+                budget)
             .addService(ServerInterceptors.intercept(broker.definition(), clients))
             .addService(
                 ServerInterceptors.intercept(admin.definition(limits, loops, observer), clients))
@@ -93,9 +88,10 @@ public final class GrpcServer {
             .addService(
                 ServerInterceptors.intercept(ProtoReflectionServiceV1.newInstance(), clients))
             .addService(ServerInterceptors.intercept(reflectionForOlderTools(), clients))
-            .addTransportFilter(ofClients)
             .addTransportFilter(StreamLimit.counting())
             .addTransportFilter(broker.unread().counting());
+    budget.watch(builder);
+    builder.addTransportFilter(ofClients); // after the budget's, to which it reports
     if (certificates != null) {
       builder.sslContext(PortTls.grpc(certificates));
     }

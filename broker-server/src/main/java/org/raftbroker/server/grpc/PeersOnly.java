@@ -9,6 +9,7 @@ import java.util.Objects;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.peer.PeerCredentials;
+import org.raftbroker.server.transport.CallBudget;
 import org.raftbroker.tls.Holder;
 
 /** Accepts calls only from nodes of this cluster. With certificates, a node must prove its name. */
@@ -33,6 +34,7 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
           "this cluster has %s, the caller has %s; they must be the same on all nodes"
               .formatted(own.terms(), terms));
     } else {
+      CallBudget.admit(call.getAttributes(), id);
       return next.startCall(call, headers);
     }
     return new ServerCall.Listener<>() {};

@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.BrokerGrpc;
@@ -20,6 +21,7 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
 
 /**
  * The publish streams of this node. The frames of a stream are published as they arrive and
@@ -30,6 +32,9 @@ import org.raftbroker.server.transport.EventLoops;
 final class PublishStreams implements ServerCallHandler<Request<PublishStreamRequest>, Encoded> {
   /** Most results in one response, some tens of kilobytes; a single larger frame may exceed it. */
   private static final int MAX_RESULTS = 4096;
+
+  /** An estimate for the result of one message, which may be an error with its text. */
+  private static final long RESULT_BYTES = 512;
 
   private final BiFunction<Caller, List<PublishRequest>, PublishFrame> frames;
   private final Leader leader;
@@ -77,6 +82,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final ServerCall<Request<PublishStreamRequest>, Encoded> call;
     private final Caller caller = Authentication.caller();
     private final EventExecutor loop = loops.current();
+    private final LongConsumer kept = MeteredCall.keptByHandler();
 
     /** Set by the thread that answers a frame, so that many frames need one task on the loop. */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
@@ -84,6 +90,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final Queue<PublishFrame> unanswered = new ArrayDeque<>();
     private long unansweredBytes;
     private int unansweredMessages;
+    private int lastResponseBytes;
     private Runnable unwatch = () -> {};
     private boolean reading;
     private boolean halfClosed;
@@ -171,9 +178,11 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
         if (answered.isEmpty()) {
           break;
         }
-        call.sendMessage(
+        Encoded response =
             PublishResults.encode(
-                answered, leader.address(), observer, BrokerGrpc.getPublishStreamMethod()));
+                answered, leader.address(), observer, BrokerGrpc.getPublishStreamMethod());
+        lastResponseBytes = response.size();
+        call.sendMessage(response);
       }
       readOn();
       closeIfAnswered();
@@ -197,6 +206,11 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void readOn() {
+      // The shards limit what waits for them, but not what waits for the client.
+      kept.accept(
+          call.isReady()
+              ? 0
+              : lastResponseBytes + unansweredBytes + unansweredMessages * RESULT_BYTES);
       if (!reading
           && !closed
           && !halfClosed
