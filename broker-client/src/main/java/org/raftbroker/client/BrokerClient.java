@@ -64,9 +64,10 @@ public final class BrokerClient implements AutoCloseable {
   private final Times times;
   private final UnaryOperator<PublishRequest> inject;
   private final Set<Publisher> publishers;
+  private final Set<Worker> workers;
   private final OwnKeys keys = new OwnKeys();
 
-  // One thread. It starts repeated attempts and owns the publishers' streams.
+  // One thread. It starts repeated attempts, owns the publishers' streams and runs workers' timers.
   private final ScheduledExecutorService thread;
 
   private BrokerClient(
@@ -74,11 +75,13 @@ public final class BrokerClient implements AutoCloseable {
       Times times,
       UnaryOperator<PublishRequest> inject,
       Set<Publisher> publishers,
+      Set<Worker> workers,
       ScheduledExecutorService thread) {
     this.nodes = nodes;
     this.times = times;
     this.inject = inject;
     this.publishers = publishers;
+    this.workers = workers;
     this.thread = thread;
   }
 
@@ -98,7 +101,8 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Returns this client with another {@link Builder#patience}. Closing either closes both. */
   public BrokerClient withPatience(Duration patience) {
-    return new BrokerClient(nodes, times.withPatience(patience), inject, publishers, thread);
+    return new BrokerClient(
+        nodes, times.withPatience(patience), inject, publishers, workers, thread);
   }
 
   /**
@@ -121,7 +125,8 @@ public final class BrokerClient implements AutoCloseable {
    * an idempotency key gets one. For many messages, a {@link #publisher} is faster, and keeps their
    * order.
    *
-   * @return the message's id
+   * @return the message's id; if the request's {@code expected_last_id} is not the subject's head,
+   *     fails with {@code UNEXPECTED_LAST_ID} and {@link BrokerClientException#lastId}
    */
   public CompletableFuture<Long> publish(PublishRequest message) {
     PublishRequest keyed = keys.keyed(inject.apply(message));
@@ -165,6 +170,25 @@ public final class BrokerClient implements AutoCloseable {
     return subscription;
   }
 
+  /** Starts a worker with default options; see {@link #consume(WorkerOptions, MessageHandler)}. */
+  public Worker consume(String group, MessageHandler handler) throws InterruptedException {
+    return consume(WorkerOptions.of(group), handler);
+  }
+
+  /**
+   * Starts a worker of a group, and waits until a node has accepted it. The handler may be called
+   * before this method returns. The caller closes the worker.
+   *
+   * @throws BrokerClientException if the worker is refused, such as with {@code GROUP_NOT_FOUND},
+   *     or no node accepts it in time
+   */
+  public Worker consume(WorkerOptions options, MessageHandler handler) throws InterruptedException {
+    Worker worker = new Worker(nodes, thread, times, options, handler, workers::remove);
+    workers.add(worker);
+    worker.open();
+    return worker;
+  }
+
   /** Broadcasts a message with this body; see {@link #broadcast(PublishRequest)}. */
   public CompletableFuture<BroadcastResponse> broadcast(String subject, ByteString body) {
     return broadcast(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
@@ -196,6 +220,11 @@ public final class BrokerClient implements AutoCloseable {
     return new Subjects(this);
   }
 
+  /** Returns the administration of groups and their dead letters. */
+  public Groups groups() {
+    return new Groups(this);
+  }
+
   /** Calls any unary method, such as one of the administration, at the first node that accepts. */
   public <Q, A> CompletableFuture<A> call(
       MethodDescriptor<Q, A> method, Q request, Repeatable repeatable) {
@@ -221,10 +250,11 @@ public final class BrokerClient implements AutoCloseable {
     return nodes.channel(node);
   }
 
-  /** Cancels all calls. Close publishers first: they wait for their unanswered messages. */
+  /** Cancels all calls. Close publishers and workers first: they wait for their answers. */
   @Override
   public void close() {
     publishers.forEach(Publisher::abort);
+    workers.forEach(Worker::abort);
     nodes.close();
     thread.shutdown();
   }
@@ -339,6 +369,7 @@ public final class BrokerClient implements AutoCloseable {
           new Nodes(addresses, this::connect, observer),
           new Times(timeout, patient, attemptTimeout),
           inject,
+          ConcurrentHashMap.newKeySet(),
           ConcurrentHashMap.newKeySet(),
           Executors.newSingleThreadScheduledExecutor(
               task -> {

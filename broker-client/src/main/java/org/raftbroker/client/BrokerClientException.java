@@ -13,6 +13,7 @@ import java.net.NoRouteToHostException;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalLong;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,7 @@ public final class BrokerClientException extends RuntimeException {
   private final String node;
   private final String description;
   private final transient Optional<Duration> retryAfter;
+  private final @Nullable String lastId;
 
   private BrokerClientException(
       String message,
@@ -40,7 +42,9 @@ public final class BrokerClientException extends RuntimeException {
     this.code = code;
     this.node = node;
     this.description = description;
-    this.reason = detail(details, ErrorInfo.class).map(ErrorInfo::getReason).orElse("");
+    ErrorInfo info = detail(details, ErrorInfo.class).orElse(ErrorInfo.getDefaultInstance());
+    this.reason = info.getReason();
+    this.lastId = info.getMetadataMap().get("lastId");
     this.retryAfter =
         detail(details, RetryInfo.class)
             .map(RetryInfo::getRetryDelay)
@@ -98,6 +102,11 @@ public final class BrokerClientException extends RuntimeException {
   /** Returns how long the node wants the client to wait before it repeats the call. */
   public Optional<Duration> retryAfter() {
     return retryAfter;
+  }
+
+  /** Returns the subject's highest id after {@code UNEXPECTED_LAST_ID}. */
+  public OptionalLong lastId() {
+    return lastId == null ? OptionalLong.empty() : OptionalLong.of(Long.parseLong(lastId));
   }
 
   /** Returns whether the node went away, cannot serve or did not answer: another may succeed. */

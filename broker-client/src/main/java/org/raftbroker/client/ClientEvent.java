@@ -4,7 +4,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An attempt of a call, a frame received on a stream, or the break of a stream.
+ * An attempt of a call, a frame received on a stream, or the break of a stream. A settlement that a
+ * node refuses is a failed {@code Settle}.
  *
  * @param method the name in the contract, such as {@code Publish}
  * @param node the address that was called

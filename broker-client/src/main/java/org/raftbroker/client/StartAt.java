@@ -1,5 +1,6 @@
 package org.raftbroker.client;
 
+import com.google.protobuf.ByteString;
 import java.time.Instant;
 import org.raftbroker.proto.SubscribeRequest;
 
@@ -16,12 +17,17 @@ public record StartAt(SubscribeRequest request) {
   }
 
   /**
-   * Starts with the first message whose id is at least this one.
+   * Starts with the first message whose id is at least this one. Not for a pattern.
    *
    * @param id at least 1; may be an id that is not published yet
    */
   public static StartAt id(long id) {
     return new StartAt(SubscribeRequest.newBuilder().setFromId(id).build());
+  }
+
+  /** Resumes a pattern after the message or progress frame that had this position. */
+  public static StartAt position(ByteString position) {
+    return new StartAt(SubscribeRequest.newBuilder().setFromPosition(position).build());
   }
 
   /** Starts with the first message accepted at or after this time. */

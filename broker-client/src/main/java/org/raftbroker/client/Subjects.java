@@ -3,9 +3,7 @@ package org.raftbroker.client;
 import static org.raftbroker.client.Repeatable.ALWAYS;
 import static org.raftbroker.client.Repeatable.IF_IT_CANNOT_HAVE_HAPPENED;
 
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
@@ -50,23 +48,12 @@ public final class Subjects {
 
   /** Returns the subjects that begin with a prefix, sorted by name. Waits for a page at a time. */
   public Stream<SubjectDescription> list(String prefix) {
-    return Stream.iterate(
-            Optional.of(page(prefix, "")),
-            Optional::isPresent,
-            page ->
-                page.map(ListSubjectsResponse::getNextPageToken)
-                    .filter(token -> !token.isEmpty())
-                    .map(token -> page(prefix, token)))
-        .flatMap(page -> page.orElseThrow().getSubjectsList().stream());
-  }
-
-  private ListSubjectsResponse page(String prefix, String token) {
-    var request = ListSubjectsRequest.newBuilder().setPrefix(prefix).setPageToken(token).build();
-    try {
-      return client.call(AdminGrpc.getListSubjectsMethod(), request, ALWAYS).join();
-    } catch (CompletionException e) {
-      throw e.getCause() instanceof BrokerClientException failure ? failure : e;
-    }
+    return new Pages<>(
+            client,
+            AdminGrpc.getListSubjectsMethod(),
+            token -> ListSubjectsRequest.newBuilder().setPrefix(prefix).setPageToken(token).build(),
+            ListSubjectsResponse::getNextPageToken)
+        .stream().flatMap(page -> page.getSubjectsList().stream());
   }
 
   /** Removes the messages up to an id, or all with 0. Returns the lowest id that may be left. */

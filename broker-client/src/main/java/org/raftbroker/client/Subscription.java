@@ -1,5 +1,6 @@
 package org.raftbroker.client;
 
+import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
@@ -14,6 +15,9 @@ import org.raftbroker.proto.SubscribeRequest;
  * next node after the last id received, so that no message is lost or repeated. It requests more
  * messages only as they are taken, so a slow reader uses no memory on either side.
  *
+ * <p>With a pattern, it delivers all matching subjects, each in id order, and resumes after the
+ * last position received.
+ *
  * <p>One thread calls {@link #next}; any thread may close it.
  */
 public final class Subscription implements AutoCloseable {
@@ -23,6 +27,7 @@ public final class Subscription implements AutoCloseable {
   private final SubscriptionOptions options;
   private final Times times;
   private long nextId;
+  private ByteString position = ByteString.EMPTY;
   private String node = "";
   private volatile @Nullable MessageStream stream;
   private volatile boolean closed;
@@ -81,7 +86,9 @@ public final class Subscription implements AutoCloseable {
   }
 
   private void advance(MessageResponse frame) {
-    if (frame.getId() != 0) {
+    if (!frame.getPosition().isEmpty()) {
+      position = frame.getPosition();
+    } else if (frame.getId() != 0) {
       nextId = frame.getId() + 1;
     } else if (frame.hasProgress() && options.start().equals(StartAt.newMessages())) {
       // "New" would be later after a break. All other starts keep their meaning.
@@ -130,7 +137,7 @@ public final class Subscription implements AutoCloseable {
 
   private void openAt(String candidate, Duration share) throws InterruptedException {
     // Progress frames give the position even if no message has been delivered yet.
-    SubscribeRequest from = (nextId > 0 ? StartAt.id(nextId) : options.start()).request();
+    SubscribeRequest from = start().request();
     SubscribeRequest request =
         from.toBuilder().setSubject(options.subject()).setProgress(true).build();
     MessageStream opened = MessageStream.open(nodes.channel(candidate), request, this::report);
@@ -146,6 +153,13 @@ public final class Subscription implements AutoCloseable {
     if (closed) {
       opened.close();
     }
+  }
+
+  private StartAt start() {
+    if (!position.isEmpty()) {
+      return StartAt.position(position);
+    }
+    return nextId > 0 ? StartAt.id(nextId) : options.start();
   }
 
   private BrokerClientException closed() {

@@ -11,9 +11,9 @@ public interface SubscriptionListener {
   /**
    * The subscription has resumed at a node.
    *
-   * @param fromId the next id that it delivers; 0 if nothing was received before the break. It then
-   *     starts as it was first asked to; if that was with new messages, those published during the
-   *     break are missed
+   * @param fromId the next id that it delivers; 0 for a pattern, which resumes from its position.
+   *     Also 0 if nothing was received before the break. It then starts as it was first asked to;
+   *     if that was with new messages, those published during the break are missed
    */
   default void resumed(String node, long fromId) {}
 }

@@ -5,6 +5,7 @@ import java.time.Duration;
 /**
  * What to subscribe to, and how.
  *
+ * @param subject a subject, or a pattern such as {@code orders.>}
  * @param progress whether {@link Subscription#next} also returns progress frames. A progress frame
  *     says that everything up to the head has been delivered; one arrives at least every 10 s
  * @param resumeFor how long to search for a node after a break; zero: the subscription ends with

@@ -1,0 +1,106 @@
+package org.raftbroker.client;
+
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.BiConsumer;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.ConsumeRequest;
+import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.Settlement;
+
+/**
+ * One Consume call at one node; a {@link Worker} uses one after the other, under its lock. It reads
+ * without flow control, because the worker's concurrency bounds what the node sends.
+ */
+final class ConsumeCall {
+  /** Nodes send a status every 2 s. */
+  private static final Duration LONGEST_SILENCE = Duration.ofSeconds(6);
+
+  /** Fits the largest request of a node, even with the longest subjects and reasons. */
+  private static final int MAX_FRAME_SETTLEMENTS = 1000;
+
+  private final String node;
+  private final ClientCall<ConsumeRequest, ConsumeResponse> call;
+  private long deadlineNanos;
+  private boolean answered;
+  private boolean left;
+
+  /** Prepares a call whose first frame must arrive within {@code timeout}. */
+  ConsumeCall(String node, Channel channel, Duration timeout) {
+    this.node = node;
+    this.call = channel.newCall(BrokerGrpc.getConsumeMethod(), CallOptions.DEFAULT);
+    this.deadlineNanos = System.nanoTime() + timeout.toNanos();
+  }
+
+  /** Starts the call. The callbacks run on the transport's thread; code OK is a regular end. */
+  void start(
+      ConsumeRequest first,
+      BiConsumer<ConsumeCall, ConsumeResponse> onFrame,
+      BiConsumer<ConsumeCall, BrokerClientException> onEnd) {
+    call.start(
+        new ClientCall.Listener<>() {
+          @Override
+          public void onMessage(ConsumeResponse frame) {
+            onFrame.accept(ConsumeCall.this, frame);
+          }
+
+          @Override
+          public void onClose(Status status, Metadata trailers) {
+            var why = BrokerClientException.of(status.asRuntimeException(trailers), node);
+            onEnd.accept(ConsumeCall.this, why);
+          }
+        },
+        new Metadata());
+    call.request(Integer.MAX_VALUE);
+    call.sendMessage(first);
+  }
+
+  String node() {
+    return node;
+  }
+
+  /** Records that a frame has arrived. */
+  void heard() {
+    answered = true;
+    deadlineNanos = System.nanoTime() + LONGEST_SILENCE.toNanos();
+  }
+
+  boolean hasAnswered() {
+    return answered;
+  }
+
+  boolean isSilent() {
+    return System.nanoTime() - deadlineNanos >= 0;
+  }
+
+  void send(List<Settlement> settlements) {
+    for (int from = 0; from < settlements.size(); from += MAX_FRAME_SETTLEMENTS) {
+      int to = Math.min(settlements.size(), from + MAX_FRAME_SETTLEMENTS);
+      call.sendMessage(
+          ConsumeRequest.newBuilder().addAllSettlements(settlements.subList(from, to)).build());
+    }
+  }
+
+  void drain() {
+    call.sendMessage(ConsumeRequest.newBuilder().setDrain(true).build());
+  }
+
+  /** Sends nothing more. The node releases what the worker holds, answers and ends the call. */
+  void leave() {
+    left = true;
+    call.halfClose();
+  }
+
+  boolean hasLeft() {
+    return left;
+  }
+
+  void cancel() {
+    call.cancel("the worker has given up the stream", null);
+  }
+}

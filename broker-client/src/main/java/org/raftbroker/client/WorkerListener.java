@@ -1,0 +1,28 @@
+package org.raftbroker.client;
+
+import java.lang.System.Logger.Level;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.GroupStatus;
+import org.raftbroker.proto.Settlement;
+
+/** Receives the events of a {@link Worker}, on any thread. Its methods must not block. */
+public interface WorkerListener {
+  /** Receives the group's backlog, and why the worker is idle, at least every 2 s. */
+  default void status(GroupStatus status) {}
+
+  /**
+   * Receives the result of each settlement except {@code EXTEND}.
+   *
+   * @param refusal null if the settlement took effect
+   * @param repeated whether it was sent more than once; if so, {@code LEASE_LOST} may also mean
+   *     that an earlier copy took effect
+   */
+  default void settled(
+      Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {}
+
+  /** Receives what a handler has thrown. By default, logs it as a warning. */
+  default void failed(Delivery delivery, Throwable failure) {
+    System.getLogger(Worker.class.getName())
+        .log(Level.WARNING, "the handler failed: " + delivery, failure);
+  }
+}
