@@ -1,12 +1,21 @@
 """A small client of RaftBroker: `Client` for asyncio, `BlockingClient` for threads. It publishes each message once,
-subscribes without gaps or duplicates, and fetches messages. It works while any node of the cluster can be reached."""
+subscribes without gaps or duplicates, fetches messages, and works for groups. It needs only one node of the cluster
+that it can reach."""
 
 from raftbroker.blocking import BlockingClient, BlockingPublisher
 from raftbroker.client import Client
-from raftbroker.contract.admin_pb2 import SubjectDescription, SubjectSettings
+from raftbroker.contract.admin_pb2 import (
+    GroupDescription,
+    GroupSettings,
+    GroupStart,
+    SubjectDescription,
+    SubjectSettings,
+)
+from raftbroker.contract.broker_pb2 import GroupStatus
+from raftbroker.delivery import Delivery
 from raftbroker.errors import BrokerError
 from raftbroker.message import Message, Reach, Start
-from raftbroker.options import ClientOptions, Event, PublishOptions, Tls
+from raftbroker.options import ClientOptions, ConsumeOptions, Event, PublishOptions, Tls
 from raftbroker.publisher import Publisher
 
 __all__ = [
@@ -15,7 +24,13 @@ __all__ = [
     "BrokerError",
     "Client",
     "ClientOptions",
+    "ConsumeOptions",
+    "Delivery",
     "Event",
+    "GroupDescription",
+    "GroupSettings",
+    "GroupStart",
+    "GroupStatus",
     "Message",
     "PublishOptions",
     "Publisher",

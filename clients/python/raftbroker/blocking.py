@@ -4,24 +4,29 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import sys
 import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
 from concurrent.futures import Future
 from contextlib import closing
-from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack
+from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
 
 from raftbroker.calls import batches
 from raftbroker.client import Client
 from raftbroker.contract.admin_pb2 import SubjectDescription
 from raftbroker.contract.broker_pb2 import PublishRequest
+from raftbroker.delivery import Delivery
+from raftbroker.groups import Groups
 from raftbroker.message import Message, Start, messages_of
-from raftbroker.options import ClientOptions, PublishOptions
+from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler
 from raftbroker.publisher import Publisher
 from raftbroker.subjects import Subjects
+from raftbroker.worker import LEFT_EARLY, Worker, settling
 
 _Inner = TypeVar("_Inner")
 _Result = TypeVar("_Result")
 _Arguments = ParamSpec("_Arguments")
+_Handler = Callable[[Delivery], object]
 
 _GROUP_BYTES = 64 << 10
 _STARTING = threading.Lock()
@@ -79,6 +84,7 @@ class BlockingClient(_Wrapper[Client]):
     def __init__(self, addresses: Sequence[str], **options: Unpack[ClientOptions]) -> None:
         super().__init__(_wait(_create(lambda: Client(addresses, **options))))
         self.subjects = BlockingSubjects(self._inner.subjects)
+        self.groups = BlockingGroups(self._inner.groups)
 
     publish = _blocking(Client.publish)
     fetch = _blocking(Client.fetch)
@@ -103,6 +109,64 @@ class BlockingClient(_Wrapper[Client]):
         with closing(_iterate(batches(self._inner._nodes, subject, start or Start.now()))) as received:
             for frames in received:
                 yield from messages_of(frames, on_progress)
+
+    @overload
+    def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> Generator[Delivery, None, None]: ...
+
+    @overload
+    def consume(
+        self, group: str, handler: _Handler, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
+    ) -> None: ...
+
+    def consume(
+        self, group: str, handler: _Handler | None = None, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
+    ) -> Generator[Delivery, None, None] | None:
+        """Works for a group like `Client.consume`. Handlers run on `concurrency` threads, and Ctrl-C drains them. To
+        drain from another thread, close the client. `on_status` must not call the client."""
+        require_handler(handler, concurrency)
+
+        def start() -> Worker:
+            return _wait(_create(lambda: self._inner._worker(group, concurrency, options)))
+
+        if handler is None:
+            return _messages(start)
+        _handle(start(), handler)
+        return None
+
+
+def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
+    worker = start()
+    with worker.draining_on_sigterm():
+        try:
+            while message := _wait(worker.next()):
+                failure: str | None = LEFT_EARLY
+                try:
+                    yield message
+                    failure = None
+                finally:
+                    worker.loop.call_soon_threadsafe(worker.finish, message._outcome(failure))
+        finally:
+            if not sys.is_finalizing():  # the loop's thread has stopped by then
+                _wait(worker.close())
+
+
+def _handle(worker: Worker, handler: _Handler) -> None:
+    def work() -> None:
+        try:
+            while message := _wait(worker.next()):
+                with settling(message, lambda outcome: worker.loop.call_soon_threadsafe(worker.finish, outcome)):
+                    handler(message)
+        finally:
+            worker.loop.call_soon_threadsafe(worker.drain)  # a handler may have called sys.exit
+
+    with worker.draining_on_sigterm():
+        try:
+            for _ in range(worker.concurrency):
+                # Daemons, so that a handler that hangs does not keep the process alive.
+                threading.Thread(target=work, name="raftbroker-handler", daemon=True).start()
+            _wait(asyncio.wait([worker.task]))
+        finally:
+            _wait(worker.close())
 
 
 class BlockingPublisher:
@@ -163,3 +227,11 @@ class BlockingSubjects(_Wrapper[Subjects]):
     def list(self, prefix: str = "") -> Generator[SubjectDescription, None, None]:
         """Yields the subjects that begin with a prefix, sorted by name."""
         return _iterate(self._inner.list(prefix))
+
+
+class BlockingGroups(_Wrapper[Groups]):
+    """`Groups` for threads."""
+
+    create = _blocking(Groups.create)
+    describe = _blocking(Groups.describe)
+    delete = _blocking(Groups.delete)

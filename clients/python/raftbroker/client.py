@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+import asyncio
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import aclosing
-from typing import Self, Unpack
+from functools import partial
+from typing import Self, Unpack, overload
 
 from raftbroker.calls import batches, call
 from raftbroker.contract import broker_pb2 as broker
+from raftbroker.delivery import Delivery
+from raftbroker.groups import Groups
 from raftbroker.message import Message, Reach, Start, messages_of
 from raftbroker.nodes import Nodes
-from raftbroker.options import ClientOptions, PublishOptions, require_known
+from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler, require_known
 from raftbroker.publisher import Publisher
 from raftbroker.requests import Requests
 from raftbroker.subjects import Subjects
+from raftbroker.worker import Worker, handle, messages
 
 _BROKER = "/broker.Broker/"
+
+_Handler = Callable[[Delivery], Awaitable[object]]
 
 
 class Client:
@@ -35,6 +42,8 @@ class Client:
         self._nodes = Nodes(addresses, options)
         self._requests = Requests(options.get("inject"))
         self.subjects = Subjects(self._nodes)
+        self.groups = Groups(self._nodes)
+        self._workers: set[Worker] = set()
 
     async def __aenter__(self) -> Self:
         return self
@@ -43,8 +52,14 @@ class Client:
         await self.close()
 
     async def close(self) -> None:
-        """Ends all calls and connections."""
-        await self._nodes.close()
+        """Drains the workers, then ends all calls and connections."""
+        try:
+            for worker in self._workers:
+                worker.drain()
+            if self._workers:
+                await asyncio.wait([worker.task for worker in self._workers])
+        finally:
+            await self._nodes.close()
 
     async def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> int:
         """Publishes one message and returns its id, once a majority of the replicas have it on disk. It repeats the
@@ -87,8 +102,47 @@ class Client:
 
         `on_progress` gets the subject's highest id when everything up to it was yielded, and then at least every 10 s.
         Its first call shows that the subscription is in place.
+
+        With a pattern such as "orders.>", it yields all matching subjects, each in id order, and `on_progress` gets 0.
         """
         async with aclosing(batches(self._nodes, subject, start or Start.now())) as received:
             async for frames in received:
                 for message in messages_of(frames, on_progress):
                     yield message
+
+    @overload
+    def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> AsyncGenerator[Delivery, None]: ...
+
+    @overload
+    def consume(
+        self, group: str, handler: _Handler, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
+    ) -> Coroutine[None, None, None]: ...
+
+    def consume(
+        self, group: str, handler: _Handler | None = None, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
+    ) -> AsyncGenerator[Delivery, None] | Coroutine[None, None, None]:
+        """Works for a group, as a loop or with a handler:
+
+            async for message in client.consume("billing"):
+                ...  # Asking for the next message acknowledges this one.
+
+            await client.consume("billing", handler, concurrency=8)
+
+        Leaving the loop retries its message, because an exception and a `break` look the same from here. To acknowledge
+        with a `break`, put it inside `with message:`. A handler acknowledges by returning. If it raises an exception,
+        that is logged, the message is retried, and the worker continues.
+
+        SIGTERM, cancelling the handler form and closing the client drain the worker: it starts no further message, and
+        ends when the others are settled. If its node fails, it keeps its messages and searches for another node without
+        a time limit. It raises BrokerError if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, or
+        if draining exceeds the timeout; running handlers are then cancelled.
+        """
+        require_handler(handler, concurrency)
+        start = partial(self._worker, group, concurrency, options)
+        return messages(start) if handler is None else handle(start, handler)
+
+    def _worker(self, group: str, concurrency: int, options: ConsumeOptions) -> Worker:
+        worker = Worker(self._nodes, group, concurrency, options)
+        self._workers.add(worker)
+        worker.task.add_done_callback(lambda _: self._workers.remove(worker))
+        return worker

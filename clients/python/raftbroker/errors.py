@@ -29,7 +29,8 @@ class BrokerError(Exception):
     message: str
     """For people; it may change between versions."""
     metadata: Mapping[str, str]
-    """Details of the reason. For KEY_REUSED, "id" is the id of the message that was published with the key."""
+    """Details of the reason. For KEY_REUSED, "id" is the id of the message that was published with the key. For
+    UNEXPECTED_LAST_ID, see `last_id`."""
     retry_after: float
     """How many seconds the node wants the client to wait before it repeats the call; 0 if it gave no time."""
 
@@ -65,6 +66,11 @@ class BrokerError(Exception):
                 self.metadata = dict(info.metadata)
             elif detail.Unpack(retry):
                 self.retry_after = retry.retry_delay.ToTimedelta().total_seconds()
+
+    @property
+    def last_id(self) -> int | None:
+        """The subject's highest id after UNEXPECTED_LAST_ID; otherwise None."""
+        return int(self.metadata["lastId"]) if "lastId" in self.metadata else None
 
     @property
     def may_have_happened(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from typing import Any, Self
 
 from raftbroker.contract.broker_pb2 import MessageResponse, SubscribeRequest
 
@@ -24,10 +25,14 @@ class Message:
     """When the broker accepted the message."""
     expires_at: datetime | None
     """When the message becomes unreadable; None: never."""
+    deliver_at: datetime | None
+    """When groups may deliver the message; None: at once."""
+    position: bytes
+    """Where a subscription of a pattern resumes after this message; see `Start.position`. Otherwise empty."""
 
     @classmethod
-    def of(cls, response: MessageResponse) -> Message:
-        expires_at = response.expires_at_millis
+    def of(cls, response: MessageResponse, **more: Any) -> Self:  # noqa: ANN401 (the fields of a subclass)
+        expires_at, deliver_at = response.expires_at_millis, response.deliver_at_millis
         return cls(
             id=response.id,
             subject=response.subject,
@@ -35,6 +40,9 @@ class Message:
             headers=dict(response.headers),
             published_at=_time(response.published_at_millis),
             expires_at=_time(expires_at) if expires_at else None,
+            deliver_at=_time(deliver_at) if deliver_at else None,
+            position=response.position,
+            **more,
         )
 
 
@@ -61,6 +69,7 @@ class Start:
     _from_id: int | None = None
     _from_time: datetime | None = None
     _from_earliest: bool = False
+    _from_position: bytes | None = None
 
     @classmethod
     def now(cls) -> Start:
@@ -75,8 +84,13 @@ class Start:
     @classmethod
     def id(cls, id: int) -> Start:
         """Starts with the first message whose id is at least this one. To resume in another process, use the last
-        id + 1."""
+        id + 1. Not for a pattern."""
         return cls(_from_id=id)
+
+    @classmethod
+    def position(cls, position: bytes) -> Start:
+        """Resumes a pattern after the message that had this position."""
+        return cls(_from_position=position)
 
     @classmethod
     def time(cls, at: datetime) -> Start:
@@ -86,6 +100,8 @@ class Start:
     def after(self, frames: Sequence[MessageResponse]) -> Start:
         """Returns where to resume after these frames."""
         for frame in reversed(frames):
+            if frame.position:
+                return Start.position(frame.position)
             if frame.id:
                 return Start.id(frame.id + 1)
             if frame.HasField("progress") and self == Start.now():
@@ -99,6 +115,8 @@ class Start:
             request.from_id = self._from_id
         elif self._from_time is not None:
             request.from_time_millis = (self._from_time - _EPOCH) // timedelta(milliseconds=1)
+        elif self._from_position is not None:
+            request.from_position = self._from_position
         elif self._from_earliest:
             request.from_earliest = True
         return request

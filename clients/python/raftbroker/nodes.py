@@ -88,14 +88,14 @@ class Nodes:
             return
         self.answered |= event.error is None or event.error.reason != ""
         if event.error and event.error.is_outage:
-            self._leave(node)
+            self.leave(node)
         try:
             if self._observe:
                 self._observe(event)
         except Exception:
             logging.getLogger("raftbroker").exception("the observer failed")
 
-    def _leave(self, node: Node) -> None:
+    def leave(self, node: Node) -> None:
         """Tries all other nodes before this one."""
         if node is self._leader:
             self._leader = None

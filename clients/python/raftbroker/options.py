@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TypedDict
 
+from raftbroker.contract.broker_pb2 import GroupStatus
 from raftbroker.errors import BrokerError
 
 
@@ -23,7 +24,8 @@ class Tls:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An attempt of a call, a frame received on a stream, or the break of a stream."""
+    """An attempt of a call, a frame received on a stream, or the break of a stream. A settlement that a node refuses
+    is a failed Settle."""
 
     method: str
     """The name in the contract, such as Publish."""
@@ -38,7 +40,8 @@ class Event:
 
 class ClientOptions(TypedDict, total=False):
     timeout: float
-    """Seconds for a call with all its attempts, and for a subscription's search for a node; default 30."""
+    """Seconds for a call with all its attempts, for a subscription's search for a node, and for a worker to drain;
+    default 30."""
     tls: Tls
     """Encrypts the connections; default: no TLS."""
     token: Callable[[], str]
@@ -57,9 +60,27 @@ class PublishOptions(TypedDict, total=False):
     """Delivered with the message unchanged."""
     expiration_seconds: float
     """When the message becomes unreadable, rounded up to whole seconds; 0: never."""
+    expected_last_id: int
+    """Publishes only if this is the subject's highest id; 0: only as its first message. Otherwise, the publish fails
+    with UNEXPECTED_LAST_ID, and the error's `last_id` is the highest id."""
+    deliver_after_seconds: float
+    """Groups deliver the message no earlier; at most 366 days. Subscriptions and fetches get it at once."""
+
+
+class ConsumeOptions(TypedDict, total=False):
+    on_status: Callable[[GroupStatus], None]
+    """Receives the group's backlog, and why the worker is idle, at least every 2 s. It must not block."""
+    drain_on_sigterm: bool
+    """Whether SIGTERM drains the worker, instead of calling the earlier handler, which is restored afterwards; default
+    True. Python allows this only for a worker that is started in the main thread."""
 
 
 def require_known(given: Mapping[str, object], known: frozenset[str]) -> None:
     """Refuses a misspelt option, which only a type checker would notice otherwise."""
     if unknown := given.keys() - known:
         raise TypeError(f"unknown option {min(unknown)}; the options are {', '.join(sorted(known))}")
+
+
+def require_handler(handler: object, concurrency: int) -> None:
+    if handler is None and concurrency != 1:
+        raise TypeError("a loop processes one message at a time; give a handler for another concurrency")

@@ -34,4 +34,6 @@ class Requests:
             idempotency_key=options.get("key") or f"#{self._origin}-{next(self._count):x}",
             headers=headers,
             expirationSeconds=math.ceil(seconds),
+            expected_last_id=options.get("expected_last_id"),
+            deliver_after_millis=math.ceil(1000 * options.get("deliver_after_seconds", 0)),
         )

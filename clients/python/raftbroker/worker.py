@@ -1,0 +1,257 @@
+"""A worker of a group."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import secrets
+import socket
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, suppress
+from functools import partial
+
+import grpc
+
+from raftbroker.contract import broker_pb2 as broker
+from raftbroker.delivery import Delivery
+from raftbroker.errors import BrokerError
+from raftbroker.nodes import ATTEMPT_TIMEOUT, Node, Nodes
+from raftbroker.options import ConsumeOptions, Event, require_known
+from raftbroker.retries import LONGEST_PAUSE, Retries
+from raftbroker.runs import Runs
+from raftbroker.sigterm import on_sigterm
+
+LEFT_EARLY = "the loop was left with an exception or a break"
+"""A generator cannot tell the two apart, and an exception must never acknowledge."""
+
+_SILENCE = 6.0
+"""For how many seconds a node may send nothing. It sends a status every 2 s."""
+
+_FATAL = {
+    grpc.StatusCode.INVALID_ARGUMENT,
+    grpc.StatusCode.NOT_FOUND,
+    grpc.StatusCode.PERMISSION_DENIED,
+    grpc.StatusCode.UNAUTHENTICATED,
+}
+
+_Stream = grpc.aio.StreamStreamCall[broker.ConsumeRequest, broker.ConsumeResponse]
+
+
+class Worker:
+    """Receives runs and sends settlements, over a series of Consume calls. Each handler or loop takes a message with
+    `next` and returns it with `finish`. Other threads go through `loop`."""
+
+    def __init__(self, nodes: Nodes, group: str, concurrency: int, options: ConsumeOptions) -> None:
+        require_known(options, ConsumeOptions.__optional_keys__)
+        if concurrency < 1:
+            raise ValueError(f"the concurrency is {concurrency}; the minimum is 1")
+        self.loop = asyncio.get_running_loop()
+        self.concurrency = concurrency
+        self._nodes = nodes
+        self._options = options
+        self._self = broker.Worker(
+            group=group,
+            name=f"{socket.gethostname()[:100]}:{os.getpid()}",
+            concurrency=concurrency,
+            session=secrets.randbits(64) | 1,
+        )
+        self._runs = Runs()
+        self._handling = 0
+        # Whether any stream has had a frame, and whether the current one has.
+        self._accepted = self._connected = False
+        # Whether the current stream is half-closed.
+        self._left = False
+        # The callers of `next` that wait.
+        self._idle: list[asyncio.Future[None]] = []
+        self._to_write = asyncio.Event()
+        self._deadline: asyncio.Timeout | None = None
+        self.task = asyncio.create_task(self._run())
+        self.task.add_done_callback(lambda _: self._wake(concurrency))
+
+    def draining_on_sigterm(self) -> AbstractContextManager[None]:
+        drain = partial(self.loop.call_soon_threadsafe, self.drain)
+        return on_sigterm(drain, self._options.get("drain_on_sigterm", True))
+
+    async def next(self) -> Delivery | None:
+        """Waits for a message that may start; returns None if no more will."""
+        await asyncio.sleep(0)  # the stream must get its turn, even if the handler never waits
+        while not (self._runs.draining or self.task.done()):
+            if self._connected and self._runs.waiting:
+                self._handling += 1
+                leased = self._runs.start()
+                return Delivery.of(
+                    leased.message,
+                    attempt=leased.lease.attempt,
+                    last_failure=leased.last_failure,
+                    _lease=leased.lease,
+                    _holds=lambda lease: not self.task.done() and self._runs.holds(lease),
+                    _extend=lambda extension: self.loop.call_soon_threadsafe(self._extend, extension),
+                )
+            self._idle.append(self.loop.create_future())
+            await self._idle[-1]
+        return None
+
+    def finish(self, settlement: broker.Settlement) -> None:
+        self._handling -= 1
+        self._runs.finish(settlement)
+        self._to_write.set()
+
+    def drain(self) -> None:
+        """Starts no further message. The worker ends when all settlements have results, or after the timeout."""
+        if self._runs.draining or self.task.done():
+            return
+        self._runs.drain()
+        self._to_write.set()
+        self._wake(self.concurrency)
+        if self._deadline:
+            self._deadline.reschedule(self.loop.time() + self._nodes.timeout)
+
+    async def close(self) -> None:
+        """Drains, and raises the error that has ended the worker, if any. Cancelling this ends the worker at once."""
+        self.drain()
+        await self.task
+
+    def _wake(self, count: int) -> None:
+        for _ in range(min(count, len(self._idle))):
+            if not (caller := self._idle.pop()).cancelled():
+                caller.set_result(None)
+
+    def _extend(self, extension: broker.Settlement) -> None:
+        self._runs.extend(extension)
+        self._to_write.set()
+
+    async def _run(self) -> None:
+        try:
+            async with asyncio.timeout(None) as self._deadline:
+                await self._consume()
+        except TimeoutError:
+            text = "the worker has not drained in time; its messages may be delivered again"
+            raise BrokerError(self._nodes.current.address, grpc.StatusCode.DEADLINE_EXCEEDED, text) from None
+
+    async def _consume(self) -> None:
+        """Opens one stream after another. Once a node has accepted the worker, only a refusal ends the search."""
+        retries = Retries(self._nodes)
+        while not (self._runs.draining and self._runs.is_empty):
+            node = self._nodes.current
+            try:
+                with node.attempt():
+                    return await self._consume_at(node)
+            except BrokerError as failure:
+                self._nodes.report(node, Event("Consume", node.address, error=failure))
+                if self._connected:
+                    self._connected, retries = False, Retries(self._nodes)
+                pause = retries.pause_after(failure)
+                if not failure.is_transient:
+                    self._nodes.leave(node)
+                    pause = LONGEST_PAUSE
+                if failure.code in _FATAL or retries.is_hopeless or (not self._accepted and pause >= retries.left):
+                    raise
+                await asyncio.sleep(pause)
+
+    async def _consume_at(self, node: Node) -> None:
+        """Works at one node. Returns when the worker has drained."""
+        first = broker.ConsumeRequest(worker=self._self)
+        first.worker.held.extend(self._runs.resume())
+        self._self.reconnects += 1
+        self._left = False
+        stream = node.broker.Consume(metadata=node.metadata())
+        writer = asyncio.create_task(self._write(stream, first))
+        try:
+            while True:
+                async with asyncio.timeout(_SILENCE if self._connected else min(ATTEMPT_TIMEOUT, self._nodes.timeout)):
+                    frame = await stream.read()
+                if frame is grpc.aio.EOF:
+                    break
+                self._receive(frame, node)
+            if not self._left or await stream.code() is not grpc.StatusCode.OK:
+                raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
+        finally:
+            stream.cancel()
+            writer.cancel()
+            # Ignore its exception: if the stream breaks, the reader gets the reason.
+            await asyncio.gather(writer, return_exceptions=True)
+
+    async def _write(self, stream: _Stream, first: broker.ConsumeRequest) -> None:
+        first.drain = drained = self._runs.draining
+        await stream.write(first)
+        while self._runs.unsent or self._handling or not self._runs.draining:
+            if self._runs.unsent or drained != self._runs.draining:
+                drained = self._runs.draining
+                await stream.write(broker.ConsumeRequest(settlements=self._runs.next_frame(), drain=drained))
+            else:
+                self._to_write.clear()
+                await self._to_write.wait()
+        self._left = True
+        await stream.done_writing()
+
+    def _receive(self, frame: broker.ConsumeResponse, node: Node) -> None:
+        for run in frame.runs:
+            self._runs.add(run)
+        for token in frame.lost:
+            self._runs.lose(token)
+        for result in frame.results:
+            self._runs.answer(result)
+            if result.HasField("error"):
+                refusal = BrokerError.refusal(result.error, node.address)
+                self._nodes.report(node, Event("Settle", node.address, error=refusal))
+        self._wake(len(self._runs.waiting))
+        self._accepted = self._connected = True
+        self._to_write.set()
+        self._nodes.report(node, Event("Consume", node.address, sum(len(run.messages) for run in frame.runs)))
+        if frame.HasField("status") and (on_status := self._options.get("on_status")):
+            try:
+                on_status(frame.status)
+            except Exception:
+                logging.getLogger("raftbroker").exception("on_status failed")
+
+
+async def messages(start: Callable[[], Worker]) -> AsyncGenerator[Delivery, None]:
+    """Starts a worker, and yields one message after the other until it has drained."""
+    worker = start()
+    with worker.draining_on_sigterm():
+        try:
+            while message := await worker.next():
+                failure: str | None = LEFT_EARLY
+                try:
+                    yield message
+                    failure = None
+                finally:
+                    worker.finish(message._outcome(failure))
+        finally:
+            await worker.close()
+
+
+async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awaitable[object]]) -> None:
+    """Starts a worker, and passes its messages to the handler until it has drained."""
+    worker = start()
+
+    async def work() -> None:
+        while message := await worker.next():
+            # Something that the handler awaits may be cancelled. That retries the message, and must not end this task.
+            with suppress(asyncio.CancelledError), settling(message, worker.finish):
+                await handler(message)
+
+    tasks = [asyncio.create_task(work()) for _ in range(worker.concurrency)]
+    with worker.draining_on_sigterm():
+        try:
+            await asyncio.wait([worker.task])
+        finally:
+            try:
+                await worker.close()
+            finally:
+                for task in tasks:
+                    task.cancel()
+
+
+@contextmanager
+def settling(message: Delivery, finish: Callable[[broker.Settlement], object]) -> Iterator[None]:
+    """Settles a message after its handler. An exception retries the message and is logged; the worker continues."""
+    try:
+        with message:
+            yield
+    except Exception:
+        text = "the handler failed: subject=%s id=%d attempt=%d"
+        logging.getLogger("raftbroker").warning(text, message.subject, message.id, message.attempt, exc_info=True)
+    finally:
+        finish(message._outcome())
