@@ -66,6 +66,18 @@ func WithExpiration(after time.Duration) PublishOption {
 	return func(request *contract.PublishRequest) { request.ExpirationSeconds = seconds }
 }
 
+// WithExpectedLastID publishes only if this is the subject's highest id; 0: only as its first message. Otherwise, the publish fails
+// with UNEXPECTED_LAST_ID, and [LastIDOf] returns the highest id.
+func WithExpectedLastID(id int64) PublishOption {
+	return func(request *contract.PublishRequest) { request.ExpectedLastId = &id }
+}
+
+// WithDeliverAfter makes groups deliver the message no earlier than after this time; at most 366 days. Subscriptions and fetches
+// get it at once.
+func WithDeliverAfter(delay time.Duration) PublishOption {
+	return func(request *contract.PublishRequest) { request.DeliverAfterMillis = millisOf(delay) }
+}
+
 // Publish publishes one message and returns its id, once a majority of the replicas have it on disk. Until then, it repeats
 // the call, also at other nodes, until the timeout or the end of ctx. If [Error.MayHaveHappened] is true for the error, the message
 // may or may not have been published; publish it again with the same key to be certain.

@@ -3,6 +3,7 @@ package raftbroker
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -52,6 +53,16 @@ func ReasonOf(err error) string {
 		return failure.Reason
 	}
 	return ""
+}
+
+// LastIDOf returns the subject's highest id and true if the error is an UNEXPECTED_LAST_ID.
+func LastIDOf(err error) (int64, bool) {
+	failure, ok := errors.AsType[*Error](err)
+	if !ok {
+		return 0, false
+	}
+	id, err := strconv.ParseInt(failure.Metadata["lastId"], 10, 64)
+	return id, err == nil
 }
 
 func (e *Error) Error() string {

@@ -17,6 +17,10 @@ type Message struct {
 	PublishedAt time.Time
 	// ExpiresAt is when the message becomes unreadable; zero: never.
 	ExpiresAt time.Time
+	// DeliverAt is when groups may deliver the message; zero: at once.
+	DeliverAt time.Time
+	// Position is where a subscription of a pattern resumes after this message; see [FromPosition]. Otherwise, it is empty.
+	Position []byte
 }
 
 func messageOf(response *contract.MessageResponse) Message {
@@ -26,9 +30,13 @@ func messageOf(response *contract.MessageResponse) Message {
 		Body:        response.GetBody(),
 		Headers:     response.GetHeaders(),
 		PublishedAt: time.UnixMilli(response.GetPublishedAtMillis()),
+		Position:    response.GetPosition(),
 	}
 	if expiresAt := response.GetExpiresAtMillis(); expiresAt != 0 {
 		message.ExpiresAt = time.UnixMilli(expiresAt)
+	}
+	if deliverAt := response.GetDeliverAtMillis(); deliverAt != 0 {
+		message.DeliverAt = time.UnixMilli(deliverAt)
 	}
 	return message
 }
@@ -48,10 +56,18 @@ func FromEarliest() Start {
 	}}
 }
 
-// FromID starts with the first message whose id is at least this one. To resume in another process, use the last id + 1.
+// FromID starts with the first message whose id is at least this one. To resume in another process, use the last id + 1. Not
+// for a pattern.
 func FromID(id int64) Start {
 	return Start{request: func(request *contract.SubscribeRequest) {
 		request.Start = &contract.SubscribeRequest_FromId{FromId: id}
+	}}
+}
+
+// FromPosition resumes a pattern after the message that had this position.
+func FromPosition(position []byte) Start {
+	return Start{request: func(request *contract.SubscribeRequest) {
+		request.Start = &contract.SubscribeRequest_FromPosition{FromPosition: position}
 	}}
 }
 
@@ -73,6 +89,8 @@ func (s Start) requestFor(subject string) *contract.SubscribeRequest {
 // after returns where to resume after this frame.
 func (s Start) after(frame *contract.MessageResponse) Start {
 	switch {
+	case len(frame.GetPosition()) > 0:
+		return FromPosition(frame.GetPosition())
 	case frame.GetId() != 0:
 		return FromID(frame.GetId() + 1)
 	case frame.GetProgress() != nil && s.request == nil:

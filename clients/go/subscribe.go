@@ -40,6 +40,8 @@ func OnProgress(onProgress func(headID int64)) SubscribeOption {
 //		}
 //		// A slow loop slows the subscription down, and uses no memory here or at the node.
 //	}
+//
+// With a pattern such as "orders.>", it returns all matching subjects, each in id order, and [OnProgress] gets 0.
 func (c *Client) Subscribe(ctx context.Context, subject string, start Start, options ...SubscribeOption) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
 		s := subscription{nodes: c.nodes, subject: subject, next: start, retries: newRetries(c.nodes), onProgress: func(int64) {}}

@@ -1,0 +1,85 @@
+package raftbroker
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"raftbroker.org/raftbroker/contract"
+)
+
+const longestDelay = 366 * 24 * time.Hour
+
+// ErrLeaseLost is the [context.Cause] of a handler's context if its lease is over, so that another worker may get the message.
+var ErrLeaseLost = errors.New("the lease is lost")
+
+// Delivery is one attempt to process a message of a group.
+type Delivery struct {
+	Message
+	// Attempt is 1 in the first attempt. Each retry and each expired lease adds 1.
+	Attempt int
+	// LastFailure is why the previous attempt failed; empty in the first attempt.
+	LastFailure string
+
+	lease  *contract.Lease
+	worker *worker
+}
+
+// Extend begins the lease again, without waiting for an answer; 0: the group's lease. The worker never does this by itself,
+// because the lease is the timeout for a handler that hangs.
+func (d Delivery) Extend(lease time.Duration) {
+	d.worker.change(func(r *runs) { r.extend(settlementOf(d.lease, outcome{contract.Settlement_EXTEND, lease, nil})) })
+}
+
+// RetryAfter returns an error with which a handler chooses the delay of the retry, up to 366 days; 0: the group's backoff.
+func RetryAfter(delay time.Duration, reason error) error {
+	return outcome{contract.Settlement_RETRY, delay, reason}
+}
+
+// Release returns an error with which a handler gives its message back for a delay of up to 366 days, without counting an attempt.
+func Release(delay time.Duration) error { return outcome{contract.Settlement_RELEASE, delay, nil} }
+
+// Park returns an error with which a handler makes its message a dead letter, without further attempts.
+func Park(reason error) error { return outcome{contract.Settlement_PARK, 0, reason} }
+
+type outcome struct {
+	action contract.Settlement_Action
+	delay  time.Duration
+	reason error
+}
+
+func (o outcome) Error() string {
+	if o.reason == nil {
+		return strings.ToLower(o.action.String())
+	}
+	return o.reason.Error()
+}
+
+func (o outcome) Unwrap() error { return o.reason }
+
+// settlementOf converts what a handler has returned.
+func settlementOf(lease *contract.Lease, err error) *contract.Settlement {
+	if err == nil {
+		return &contract.Settlement{Lease: lease, Action: contract.Settlement_DONE}
+	}
+	chosen, ok := errors.AsType[outcome](err)
+	if !ok {
+		chosen.action = contract.Settlement_RETRY
+	}
+	return &contract.Settlement{
+		Lease:  lease,
+		Action: chosen.action,
+		Millis: millisOf(min(max(chosen.delay, 0), longestDelay)),
+		// Nodes keep 256 characters, and protobuf refuses text that is not UTF-8.
+		Reason: strings.ToValidUTF8(fmt.Sprintf("%.256s", err.Error()), "?"),
+	}
+}
+
+// millisOf rounds up to whole milliseconds.
+func millisOf(duration time.Duration) int64 {
+	if duration%time.Millisecond > 0 {
+		return duration.Milliseconds() + 1
+	}
+	return duration.Milliseconds()
+}
