@@ -12,6 +12,9 @@ import type { Node, Nodes } from "./nodes.js";
 /** Limits one attempt at one node. A node that hangs must not use up the time of the others. */
 export const ATTEMPT_MILLIS = 3_000;
 
+/** A stream has ended with the status OK. */
+export class StreamEnded extends Error {}
+
 /** One call or stream at one node. Its time limit, the caller's signal and the closing of the client each abort it. */
 export class Attempt {
   private readonly controller = new AbortController();
@@ -66,7 +69,7 @@ export class Attempt {
     return async () => {
       const frame = await this.run(() => frames.next());
       if (frame.done) {
-        throw new Error("the node ended the stream");
+        throw new StreamEnded("the node ended the stream");
       }
       return frame.value;
     };

@@ -97,6 +97,6 @@ export async function* batches(
   }
 }
 
-async function* only<T>(item: T): AsyncGenerator<T> {
+export async function* only<T>(item: T): AsyncGenerator<T> {
   yield item;
 }

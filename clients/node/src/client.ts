@@ -1,8 +1,15 @@
 import { batches, call } from "./calls.js";
 import { Broker } from "./contract/broker_pb.js";
+import type { Handler } from "./delivery.js";
 import { type Message, messageOf, numberOf, type Reach, type Start } from "./message.js";
 import { type Connector, Nodes } from "./nodes.js";
-import type { CallOptions, ClientOptions, PublishOptions, SubscribeOptions } from "./options.js";
+import type {
+  CallOptions,
+  ClientOptions,
+  ConsumeOptions,
+  PublishOptions,
+  SubscribeOptions,
+} from "./options.js";
 import { Requests } from "./requests.js";
 
 /**
@@ -74,6 +81,8 @@ export abstract class CommonClient {
    *     for await (const message of client.subscribe("orders", "earliest")) {
    *       // A slow loop slows the subscription down, and uses no memory here or at the node.
    *     }
+   *
+   * With a pattern such as "orders.>", it yields all matching subjects, each in id order.
    */
   subscribe(
     subject: string,
@@ -90,6 +99,16 @@ export abstract class CommonClient {
     };
     return messages;
   }
+
+  /**
+   * Passes the messages of a group to a handler, and settles them. Messages of one subject are processed one after the other,
+   * unless the group is unordered. If its node fails, it keeps its messages and searches for another node, without a time limit.
+   *
+   * SIGTERM and `options.signal` drain it: it starts no further message, and resolves when the others are settled. It rejects with
+   * a BrokerError, without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, if
+   * draining exceeds the timeout, or if the client is closed.
+   */
+  abstract consume(group: string, handler: Handler, options?: ConsumeOptions): Promise<void>;
 
   private async *messages(
     subject: string,

@@ -54,6 +54,11 @@ export class BrokerError extends Error {
     return new BrokerError(node, error);
   }
 
+  /** The subject's highest id after UNEXPECTED_LAST_ID. */
+  get lastId(): number | undefined {
+    return this.metadata.lastId === undefined ? undefined : Number(this.metadata.lastId);
+  }
+
   /** Whether the message may have been published despite the error. */
   get mayHaveHappened(): boolean {
     return this.isOutage;

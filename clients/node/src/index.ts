@@ -1,19 +1,26 @@
+import { hostname } from "node:os";
 import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { CommonClient } from "./client.js";
+import { ConsumeWorker } from "./consume.js";
+import type { Handler } from "./delivery.js";
+import { Groups } from "./groups.js";
 import type { Node } from "./nodes.js";
-import type { ClientOptions } from "./options.js";
+import type { ClientOptions, ConsumeOptions } from "./options.js";
 import { Publisher } from "./publisher.js";
 import { Subjects } from "./subjects.js";
 
 export { Code } from "@connectrpc/connect";
+export { type GroupStatus, GroupStatus_Idle as Idle } from "./contract/broker_pb.js";
+export type { Delivery, Handler } from "./delivery.js";
 export { BrokerError } from "./errors.js";
 export type { Message, Reach, Start } from "./message.js";
 export type * from "./options.js";
 export { newKey } from "./requests.js";
-export type { SubjectDescription } from "./contract/admin_pb.js";
+export type { GroupDescription, SubjectDescription } from "./contract/admin_pb.js";
+export type { GroupSettings, GroupStart } from "./groups.js";
 export type { SubjectSettings } from "./subjects.js";
-export type { Publisher, Subjects };
+export type { Groups, Publisher, Subjects };
 
 /** The contents of PEM files. Without `ca`, the client trusts the authorities that Node.js trusts. */
 export interface Tls {
@@ -25,6 +32,7 @@ export interface Tls {
 /** The client of a RaftBroker cluster in Node.js. */
 export class Client extends CommonClient {
   readonly subjects = new Subjects(this.nodes);
+  readonly groups = new Groups(this.nodes);
 
   /** @param addresses host:port of each node */
   constructor(addresses: readonly string[], options: ClientOptions & { readonly tls?: Tls } = {}) {
@@ -34,6 +42,15 @@ export class Client extends CommonClient {
   /** Returns a stream for many publishes, more than some hundred a second. Close it before the client. */
   publisher(): Publisher {
     return new Publisher(this.nodes, this.requests);
+  }
+
+  async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
+    const name = `${hostname().slice(0, 100)}:${process.pid}`;
+    const worker = new ConsumeWorker(this.nodes, group, name, handler, options);
+    if (options.drainOnSigterm ?? true) {
+      process.on("SIGTERM", worker.drain);
+    }
+    await worker.run().finally(() => process.off("SIGTERM", worker.drain));
   }
 }
 

@@ -14,6 +14,10 @@ export interface Message {
   readonly publishedAt: Date;
   /** When the message becomes unreadable; undefined: never. */
   readonly expiresAt: Date | undefined;
+  /** When groups may deliver the message; undefined: at once. */
+  readonly deliverAt: Date | undefined;
+  /** Where a subscription of a pattern resumes after this message; otherwise empty. */
+  readonly position: Uint8Array;
   /** Decodes the body as UTF-8. */
   text(): string;
 }
@@ -27,9 +31,14 @@ export interface Reach {
 /**
  * Where a subscription starts: with the first message published after it is in place ("now"), with the earliest message that
  * still exists ("earliest"), with the first message whose id is at least `id`, or with the first message accepted at or after
- * `time`. To resume in another process, use the last id + 1.
+ * `time`. To resume in another process, use the last id + 1; for a pattern, the last message's `position`.
  */
-export type Start = "now" | "earliest" | { readonly id: number } | { readonly time: Date };
+export type Start =
+  | "now"
+  | "earliest"
+  | { readonly id: number }
+  | { readonly time: Date }
+  | { readonly position: Uint8Array };
 
 export function messageOf(response: MessageResponse): Message {
   return {
@@ -39,9 +48,14 @@ export function messageOf(response: MessageResponse): Message {
     text: () => UTF8.decode(response.body),
     headers: response.headers,
     publishedAt: new Date(Number(response.publishedAtMillis)),
-    expiresAt:
-      response.expiresAtMillis === 0n ? undefined : new Date(Number(response.expiresAtMillis)),
+    expiresAt: dateUnlessZero(response.expiresAtMillis),
+    deliverAt: dateUnlessZero(response.deliverAtMillis),
+    position: response.position,
   };
+}
+
+function dateUnlessZero(millis: bigint): Date | undefined {
+  return millis === 0n ? undefined : new Date(Number(millis));
 }
 
 /** Converts an id to a number, which fits into JSON and URLs. Reaching 2^53 takes 285 years at a million messages a second. */
@@ -56,6 +70,9 @@ export function numberOf(id: bigint): number {
 
 /** Returns where to resume after this frame. */
 export function startAfter(start: Start, frame: MessageResponse): Start {
+  if (frame.position.length > 0) {
+    return { position: frame.position };
+  }
   if (frame.id !== 0n) {
     return { id: numberOf(frame.id) + 1 };
   }
@@ -78,6 +95,9 @@ function wireForm(start: Start): WireStart {
   }
   if (start === "earliest") {
     return { case: "fromEarliest", value: true };
+  }
+  if ("position" in start) {
+    return { case: "fromPosition", value: start.position };
   }
   return "id" in start
     ? { case: "fromId", value: BigInt(start.id) }

@@ -90,7 +90,7 @@ export class Nodes {
   }
 
   /** Tries all other nodes before this one. */
-  private leave(node: Node): void {
+  leave(node: Node): void {
     if (node === this.leader) {
       this.leader = undefined;
     }

@@ -1,7 +1,9 @@
+import type { GroupStatus } from "./contract/broker_pb.js";
+import type { Delivery } from "./delivery.js";
 import type { BrokerError } from "./errors.js";
 
 export interface ClientOptions {
-  /** Limits a call with all its attempts, and a subscription's search for a node; default 30,000. */
+  /** Limits a call with all its attempts, a subscription's search for a node, and the draining of a worker; default 30,000. */
   readonly timeoutMillis?: number;
   /** Returns the bearer token for the next call or stream. */
   readonly token?: () => string | Promise<string>;
@@ -11,7 +13,7 @@ export interface ClientOptions {
   readonly observe?: (event: ClientEvent) => void;
 }
 
-/** An attempt of a call, a frame received on a stream, or the break of a stream. */
+/** An attempt of a call, a frame received on a stream, or the break of a stream. A refused settlement is a failed Settle. */
 export interface ClientEvent {
   /** The name in the contract, such as Publish. */
   readonly method: string;
@@ -39,12 +41,32 @@ export interface PublishOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** When the message becomes unreadable, rounded up to whole seconds; 0: never. */
   readonly expirationSeconds?: number;
+  /**
+   * Publishes only if this is the subject's highest id; 0: only as its first message. Otherwise, the publish fails with
+   * UNEXPECTED_LAST_ID, and the error's `lastId` is the highest id.
+   */
+  readonly expectedLastId?: number;
+  /** Groups deliver the message no earlier; at most 366 days. Subscriptions and fetches get it at once. */
+  readonly deliverAfterMillis?: number;
 }
 
 export interface SubscribeOptions extends CallOptions {
   /**
    * Gets the subject's highest id when everything up to it was yielded, and then at least every 10 s. The first call shows that
-   * the subscription is in place.
+   * the subscription is in place. For a pattern, the id is 0.
    */
   readonly onProgress?: (headId: number) => void;
+}
+
+export interface ConsumeOptions {
+  /** How many handlers may run at once: 1 to 10,000; default 1. */
+  readonly concurrency?: number;
+  /** Drains the worker. */
+  readonly signal?: AbortSignal | undefined;
+  /** Whether SIGTERM drains the worker, in Node.js; default true. */
+  readonly drainOnSigterm?: boolean;
+  /** Receives the group's backlog, and why the worker is idle, at least every 2 s. */
+  readonly onStatus?: (status: GroupStatus) => void;
+  /** Receives what a handler has thrown; default: `console.warn`. */
+  readonly onFailure?: (error: unknown, message: Delivery) => void;
 }

@@ -34,6 +34,10 @@ export class Requests {
       idempotencyKey: options.key || `#${this.origin}-${(++this.count).toString(36)}`,
       headers: Object.assign(headers, options.headers),
       expirationSeconds: Math.ceil(seconds),
+      ...(options.expectedLastId !== undefined && {
+        expectedLastId: BigInt(options.expectedLastId),
+      }),
+      deliverAfterMillis: BigInt(Math.ceil(options.deliverAfterMillis ?? 0)),
     });
   }
 }

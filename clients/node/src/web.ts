@@ -1,10 +1,14 @@
 import type { Interceptor } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { CommonClient } from "./client.js";
+import type { Handler } from "./delivery.js";
 import type { Node } from "./nodes.js";
-import type { ClientOptions } from "./options.js";
+import type { ClientOptions, ConsumeOptions } from "./options.js";
+import { TakeWorker } from "./take.js";
 
 export { Code } from "@connectrpc/connect";
+export { type GroupStatus, GroupStatus_Idle as Idle } from "./contract/broker_pb.js";
+export type { Delivery, Handler } from "./delivery.js";
 export { BrokerError } from "./errors.js";
 export type { Message, Reach, Start } from "./message.js";
 export type * from "./options.js";
@@ -15,6 +19,10 @@ export class Client extends CommonClient {
   /** @param urls the URL of each Envoy, for example https://broker.example:8443 */
   constructor(urls: readonly string[], options: ClientOptions = {}) {
     super(urls, options, envoy);
+  }
+
+  async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
+    await new TakeWorker(this.nodes, group, "", handler, options).run();
   }
 }
 

@@ -1,0 +1,45 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type Attempt, StreamEnded } from "./attempt.js";
+import { Broker, type ConsumeRequestSchema, type Worker as Self } from "./contract/broker_pb.js";
+import { Worker } from "./worker.js";
+
+/** A worker in Node.js: runs and settlements share a Consume stream. */
+export class ConsumeWorker extends Worker {
+  protected readonly method = Broker.method.consume;
+  /** The attempt whose stream was half-closed after draining. */
+  private left: Attempt | undefined;
+
+  protected async workAt(attempt: Attempt, self: Self): Promise<void> {
+    const next = await attempt.open(this.method, this.frames(attempt, self));
+    try {
+      for (;;) {
+        this.receive(await next(), attempt);
+      }
+    } catch (cause) {
+      if (!(cause instanceof StreamEnded && this.left === attempt)) {
+        throw cause;
+      }
+    }
+  }
+
+  /** Yields a frame whenever the stream has written the last one. Meanwhile, settlements collect for the next frame. */
+  private async *frames(
+    attempt: Attempt,
+    worker: Self,
+  ): AsyncGenerator<MessageInitShape<typeof ConsumeRequestSchema>> {
+    let drain = this.runs.draining;
+    yield { worker, drain };
+    while (!attempt.signal.aborted) {
+      const settlements = this.runs.nextFrame();
+      if (settlements.length > 0 || drain !== this.runs.draining) {
+        drain = this.runs.draining;
+        yield { settlements, drain };
+      } else if (drain && this.handling === 0) {
+        this.left = attempt;
+        return;
+      } else {
+        await this.nextChange();
+      }
+    }
+  }
+}
