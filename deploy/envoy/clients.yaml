@@ -211,7 +211,7 @@ resources:
                       # Streams may run for any time.
                       - name: streams
                         match:
-                          safe_regex: {regex: /broker\.Broker/(Subscribe|SubscribeBatches|PublishStream)}
+                          safe_regex: {regex: /broker\.Broker/(Subscribe|SubscribeBatches|PublishStream|Consume|Take)}
                           headers: *grpc
                         route:
                           cluster: nodes

@@ -51,7 +51,12 @@ resources:
           token_bucket: &fetch {tokens_per_fill: 5000, fill_interval: 1s, max_tokens: 10000}
         - entries: [{key: method, value: /broker.Broker/Fetch}, *no-certificate, *address]
           token_bucket: *fetch
-        # Broadcast, IncIdx, health, reflection and unknown methods, counted together.
+        # Workers in browsers. Each has one call at a time, with up to 1,000 settlements.
+        - entries: [{key: method, value: /broker.Broker/Settle}, *certificate]
+          token_bucket: &settle {tokens_per_fill: 1000, fill_interval: 1s, max_tokens: 2000}
+        - entries: [{key: method, value: /broker.Broker/Settle}, *no-certificate, *address]
+          token_bucket: *settle
+        # Broadcast, IncIdx, Consume, Take, health, reflection and unknown methods, counted together.
         - entries: [{key: method, value: other}, *certificate]
           token_bucket: &other {tokens_per_fill: 200, fill_interval: 1s, max_tokens: 400}
         - entries: [{key: method, value: other}, *no-certificate, *address]
@@ -80,6 +85,6 @@ resources:
                 headers:
                   - name: ":path"
                     string_match:
-                      safe_regex: {regex: /broker\.Broker/(Publish|PublishBatch|PublishStream|Subscribe|SubscribeBatches|Fetch)}
+                      safe_regex: {regex: /broker\.Broker/(Publish|PublishBatch|PublishStream|Subscribe|SubscribeBatches|Settle|Fetch)}
             - *by-certificate
         - actions: [*other-method, *without-certificate, *by-address]
