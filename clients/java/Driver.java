@@ -12,23 +12,30 @@ import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.ClientEvent;
+import org.raftbroker.client.Delivery;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
 import org.raftbroker.client.SubscriptionOptions;
+import org.raftbroker.client.WorkerListener;
+import org.raftbroker.client.WorkerOptions;
+import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 
 /** Lets the tests use the client. Their class ClientDriver defines the commands. */
 final class Driver {
   private final ThreadLocal<Map<String, String>> trace = ThreadLocal.withInitial(Map::of);
+  private final AtomicBoolean released = new AtomicBoolean();
   private BrokerClient client;
   private Thread subscriber;
 
@@ -53,6 +60,8 @@ final class Driver {
         subscriber = new Thread(() -> receive(words[1], Long.parseLong(words[2])));
         subscriber.start();
       }
+      case "consume" -> consume(words[1], Integer.parseInt(words[2]));
+      case "ungroup" -> client.groups().delete(words[1]).join();
       case "unsubscribe" -> {
         subscriber.interrupt();
         subscriber.join();
@@ -89,6 +98,15 @@ final class Driver {
       case "list" -> join(",", client.subjects().list(subject).map(SubjectDescription::getSubject));
       case "purge" -> client.subjects().purge(subject, Long.parseLong(words[2]));
       case "delete" -> client.subjects().delete(subject);
+      case "append" -> append(subject, Long.parseLong(words[2]), Long.parseLong(words[3]));
+      case "resume" -> resume(subject);
+      case "group" ->
+          client
+              .groups()
+              .create(subject, GroupSettings.newBuilder().addSubjects(words[2]).build())
+              .join()
+              .getName();
+      case "backlog" -> client.groups().describe(subject).join().getBacklog();
       default -> throw new UnsupportedOperationException(words[0]);
     };
   }
@@ -119,6 +137,72 @@ final class Driver {
         ids.add(publisher.publish(subject, ByteString.copyFromUtf8("" + body)));
       }
       return join(",", ids.stream().map(CompletableFuture::join));
+    }
+  }
+
+  private String append(String subject, long lastId, long millis) throws InterruptedException {
+    PublishRequest request =
+        PublishRequest.newBuilder()
+            .setSubject(subject)
+            .setExpectedLastId(lastId)
+            .setDeliverAfterMillis(millis)
+            .build();
+    MessageResponse message = client.fetch(subject, client.publish(request).join()).join();
+    try (Publisher publisher = client.publisher()) {
+      Throwable refusal = publisher.publish(request).handle((id, failure) -> failure).join();
+      long delay = message.getDeliverAtMillis() - message.getPublishedAtMillis();
+      return delay + " " + ((BrokerClientException) refusal).lastId().orElseThrow();
+    }
+  }
+
+  private String resume(String pattern) throws InterruptedException {
+    MessageResponse first = first(pattern, StartAt.earliest());
+    MessageResponse second = first(pattern, StartAt.position(first.getPosition()));
+    return first.getSubject() + " " + second.getSubject();
+  }
+
+  private MessageResponse first(String subject, StartAt start) throws InterruptedException {
+    try (Subscription messages = client.subscribe(subject, start)) {
+      return messages.next();
+    }
+  }
+
+  private void consume(String group, int concurrency) throws InterruptedException {
+    WorkerListener listener =
+        new WorkerListener() {
+          @Override
+          public void status(GroupStatus status) {
+            say("idle", status.getIdleBecauseValue());
+          }
+        };
+    var options = WorkerOptions.of(group).withConcurrency(concurrency).listenedToBy(listener);
+    client.consume(options, delivery -> handle(group, delivery)).await();
+  }
+
+  private void handle(String group, Delivery delivery) throws InterruptedException {
+    MessageResponse message = delivery.message();
+    say("handling", message.getSubject(), message.getId(), delivery.attempt(), delivery.lastFailure());
+    switch (message.getBody().toStringUtf8()) {
+      case "fail" -> throw new IllegalStateException("boom");
+      case "choose" -> {
+        if (delivery.attempt() > 1) {
+          delivery.park("hopeless");
+        } else if (released.getAndSet(true)) {
+          delivery.retry(Duration.ofMillis(1), "later");
+        } else {
+          delivery.release(Duration.ZERO);
+        }
+      }
+      case "hold" -> {
+        delivery.extend(Duration.ofMinutes(1));
+        first(group, StartAt.earliest());
+      }
+      case "hang" -> {
+        while (delivery.attempt() == 1 && !delivery.isLost()) {
+          Thread.sleep(10);
+        }
+      }
+      default -> {}
     }
   }
 

@@ -1,10 +1,19 @@
 // Lets the tests use the client. Their class ClientDriver defines the commands.
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { BrokerError, Client, type Message, type SubjectDescription } from "raftbroker";
+import {
+  BrokerError,
+  Client,
+  type Delivery,
+  type Message,
+  type Start,
+  type SubjectDescription,
+} from "raftbroker";
 
 let client: Client;
 let trace = {};
+let released = false;
 let subscription: AsyncGenerator<Message, void>;
 
 function say(...words: unknown[]): void {
@@ -22,6 +31,31 @@ function described(subject: SubjectDescription): string {
 async function receive(): Promise<void> {
   for await (const message of subscription) {
     say("received", message.id, message.text());
+  }
+}
+
+async function first(subject: string, start: Start): Promise<Message> {
+  for await (const message of client.subscribe(subject, start)) {
+    return message;
+  }
+  throw new Error("the subscription ended without an error");
+}
+
+async function handle(group: string, message: Delivery): Promise<void> {
+  say("handling", message.subject, message.id, message.attempt, message.lastFailure);
+  const body = message.text();
+  if (body === "fail") {
+    throw new Error("boom");
+  } else if (body === "choose" && message.attempt > 1) {
+    message.park("hopeless");
+  } else if (body === "choose") {
+    released ? message.retry("later", 1) : message.release();
+    released = true;
+  } else if (body === "hold") {
+    message.extend(60_000);
+    await first(group, "earliest");
+  } else if (body === "hang" && message.attempt === 1) {
+    await once(message.signal, "abort");
   }
 }
 
@@ -84,6 +118,30 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   purge: (subject, id) => client.subjects.purge(subject, Number(id)),
   delete: (subject) => client.subjects.delete(subject),
+  async append(subject, lastId, millis) {
+    const options = { expectedLastId: Number(lastId), deliverAfterMillis: Number(millis) };
+    const message = await client.fetch(subject, await client.publish(subject, "", options));
+    const publisher = client.publisher();
+    const { id } = await publisher.publish(subject, "", options);
+    await publisher.close();
+    const delay = Number(message.deliverAt) - Number(message.publishedAt);
+    return `${delay} ${await id.then(
+      () => "published",
+      (error: BrokerError) => error.lastId,
+    )}`;
+  },
+  async resume(pattern) {
+    const { subject, position } = await first(pattern, "earliest");
+    return `${subject} ${(await first(pattern, { position })).subject}`;
+  },
+  group: async (name, pattern) => (await client.groups.create(name, { subjects: [pattern] })).name,
+  backlog: async (group) => (await client.groups.describe(group)).backlog,
+  ungroup: (group) => client.groups.delete(group),
+  consume: (group, concurrency) =>
+    client.consume(group, (message) => handle(group, message), {
+      concurrency: Number(concurrency),
+      onStatus: (status) => say("idle", status.idleBecause),
+    }),
 };
 
 for await (const line of createInterface({ input: process.stdin })) {

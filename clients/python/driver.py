@@ -5,7 +5,9 @@ import signal
 import sys
 import threading
 from collections.abc import Awaitable
+from contextlib import aclosing
 from contextvars import ContextVar
+from datetime import timedelta
 from pathlib import Path
 from typing import TypeVar
 
@@ -14,6 +16,11 @@ from raftbroker import (
     BrokerError,
     Client,
     ClientOptions,
+    ConsumeOptions,
+    Delivery,
+    GroupSettings,
+    Message,
+    PublishOptions,
     Start,
     SubjectDescription,
     SubjectSettings,
@@ -42,6 +49,7 @@ def described(subject: SubjectDescription) -> str:
 class Driver:
     client: Client | BlockingClient
     subscription: asyncio.Task[None]
+    released = False
 
     async def run(self, command: str, subject: str, *rest: str) -> object:
         match command:
@@ -71,6 +79,21 @@ class Driver:
                 return (await result(self.client.broadcast(subject, rest[0]))).subscriptions
             case "reserve":
                 return await result(self.client.reserve(subject, int(rest[0])))
+            case "append":
+                return await self.append(subject, int(rest[0]), int(rest[1]))
+            case "resume":
+                message = await self.first(subject, Start.earliest())
+                return f"{message.subject} {(await self.first(subject, Start.position(message.position))).subject}"
+            case "group":
+                return (await result(self.client.groups.create(subject, GroupSettings(subjects=rest)))).name
+            case "backlog":
+                return (await result(self.client.groups.describe(subject))).backlog
+            case "ungroup":
+                await result(self.client.groups.delete(subject))
+            case "consume":
+                await self.consume(subject, int(rest[0]))
+            case "leave":
+                return await self.leave(subject, rest[0])
             case _:
                 return await self.administer(command, subject, *map(int, rest))
         return "ok"
@@ -125,6 +148,73 @@ class Driver:
                 return await asyncio.gather(*[await publisher.publish(subject, str(body)) for body in bodies])
         with self.client.publisher() as blocking:
             return [answer.result() for answer in [blocking.publish(subject, str(body)) for body in bodies]]
+
+    async def append(self, subject: str, last_id: int, millis: int) -> str:
+        options = PublishOptions(expected_last_id=last_id, deliver_after_seconds=millis / 1000)
+        message = await result(self.client.fetch(subject, await result(self.client.publish(subject, b"", **options))))
+        if isinstance(self.client, Client):
+            async with self.client.publisher() as publisher:
+                answer = await publisher.publish(subject, b"", **options)
+            refusal = answer.exception()
+        else:
+            with self.client.publisher() as blocking:
+                refusal = blocking.publish(subject, b"", **options).exception()
+        assert message.deliver_at and isinstance(refusal, BrokerError)
+        return f"{(message.deliver_at - message.published_at) // timedelta(milliseconds=1)} {refusal.last_id}"
+
+    async def first(self, subject: str, start: Start) -> Message:
+        if isinstance(self.client, BlockingClient):
+            return next(self.client.subscribe(subject, start))
+        async with aclosing(self.client.subscribe(subject, start)) as messages:
+            return await anext(messages)
+
+    async def consume(self, group: str, concurrency: int) -> None:
+        async def handle(message: Delivery) -> None:
+            say("handling", message.subject, message.id, message.attempt, message.last_failure)
+            match message.body:
+                case b"fail":
+                    raise RuntimeError("boom")
+                case b"choose" if message.attempt > 1:
+                    message.park("hopeless")
+                case b"choose":
+                    message.retry("later", 0.001) if self.released else message.release()
+                    self.released = True
+                case b"hold":
+                    message.extend(60)
+                    await self.first(group, Start.earliest())
+                case b"hang":
+                    while message.attempt == 1 and not message.is_lost:  # noqa: ASYNC110 (there is only this flag)
+                        await asyncio.sleep(0.01)
+
+        options = ConsumeOptions(on_status=lambda status: say("idle", status.idle_because))
+        earlier = signal.getsignal(signal.SIGTERM)
+        if isinstance(self.client, Client):
+            await self.client.consume(group, handle, concurrency=concurrency, **options)
+        else:
+            self.client.consume(group, lambda m: asyncio.run(handle(m)), concurrency=concurrency, **options)
+        assert signal.getsignal(signal.SIGTERM) == earlier
+
+    async def leave(self, group: str, how: str) -> str:
+        """Passes one message, and leaves the loop at the second: with "raise", or with "break" inside `with`."""
+        seen: list[str] = []
+
+        def is_last(message: Delivery) -> bool:
+            seen.append(f"{message.id}/{message.attempt}")
+            if len(seen) == 2 and how == "raise":
+                raise ValueError(",".join(seen))
+            return len(seen) == 2
+
+        if isinstance(self.client, Client):
+            async for message in self.client.consume(group):
+                if is_last(message):
+                    with message:
+                        break
+        else:
+            for message in self.client.consume(group):
+                if is_last(message):
+                    with message:
+                        break
+        return ",".join(seen)
 
     async def receive(self, subject: str, start: Start) -> None:
         def progress(head: int) -> None:

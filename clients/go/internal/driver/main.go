@@ -9,9 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"raftbroker.org/raftbroker"
@@ -24,6 +27,7 @@ type driver struct {
 	client      *raftbroker.Client
 	unsubscribe context.CancelFunc
 	subscriber  sync.WaitGroup
+	released    atomic.Bool
 }
 
 func main() {
@@ -83,6 +87,21 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 		return d.client.Subjects().Purge(d.ctx, subject, number(rest[0]))
 	case "delete":
 		return d.client.Subjects().Delete(d.ctx, subject)
+	case "append":
+		return d.append(subject, raftbroker.WithExpectedLastID(number(rest[0])), raftbroker.WithDeliverAfter(millis(rest[1])))
+	case "resume":
+		first := d.first(subject, raftbroker.FromEarliest())
+		return first.Subject + " " + d.first(subject, raftbroker.FromPosition(first.Position)).Subject, nil
+	case "group":
+		group, err := d.client.Groups().Create(d.ctx, subject, &raftbroker.GroupSettings{Subjects: rest}, nil)
+		return group.GetName(), err
+	case "backlog":
+		group, err := d.client.Groups().Describe(d.ctx, subject)
+		return group.GetBacklog(), err
+	case "ungroup":
+		return "ok", d.client.Groups().Delete(d.ctx, subject)
+	case "consume":
+		return "ok", d.consume(subject, int(number(rest[0])))
 	}
 	panic("no command " + command)
 }
@@ -149,6 +168,51 @@ func (d *driver) subscribe(subject string, from int64) {
 			}
 		}
 	})
+}
+
+func (d *driver) append(subject string, options ...raftbroker.PublishOption) (string, error) {
+	id, err := d.client.Publish(d.ctx, subject, nil, options...)
+	if err != nil {
+		return "", err
+	}
+	message := must(d.client.Fetch(d.ctx, subject, id))
+	publisher := d.client.NewPublisher()
+	defer publisher.Close()
+	_, err = publisher.Publish(d.ctx, subject, nil, options...).ID(d.ctx)
+	head, _ := raftbroker.LastIDOf(err)
+	return fmt.Sprint(message.DeliverAt.Sub(message.PublishedAt).Milliseconds(), head), nil
+}
+
+func (d *driver) first(subject string, start raftbroker.Start) raftbroker.Message {
+	for message, err := range d.client.Subscribe(d.ctx, subject, start) {
+		return must(message, err)
+	}
+	panic("the subscription ended without an error")
+}
+
+func (d *driver) consume(group string, concurrency int) error {
+	ctx, stop := signal.NotifyContext(d.ctx, syscall.SIGTERM)
+	defer stop()
+	idle := func(status *raftbroker.GroupStatus) { fmt.Println("idle", int(status.GetIdleBecause())) }
+	return d.client.Consume(ctx, group, func(ctx context.Context, m raftbroker.Delivery) error {
+		fmt.Println("handling", m.Subject, m.ID, m.Attempt, m.LastFailure)
+		switch body := string(m.Body); {
+		case body == "fail":
+			return errors.New("boom")
+		case body == "choose" && m.Attempt > 1:
+			return raftbroker.Park(errors.New("hopeless"))
+		case body == "choose" && d.released.Swap(true):
+			return raftbroker.RetryAfter(time.Millisecond, errors.New("later"))
+		case body == "choose":
+			return raftbroker.Release(0)
+		case body == "hold":
+			m.Extend(time.Minute)
+			d.first(group, raftbroker.FromEarliest())
+		case body == "hang" && m.Attempt == 1:
+			<-ctx.Done()
+		}
+		return ctx.Err()
+	}, raftbroker.Concurrency(concurrency), raftbroker.OnStatus(idle))
 }
 
 func (d *driver) list(prefix string) (string, error) {

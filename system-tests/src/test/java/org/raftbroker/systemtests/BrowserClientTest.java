@@ -21,7 +21,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.client.BrokerClient;
 import org.raftbroker.localservers.PortBlock;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
@@ -129,6 +131,42 @@ class BrowserClientTest {
         .as("only the browser's own messages about failed requests")
         .isNotEmpty()
         .allMatch(line -> line.contains("Failed to load resource"));
+  }
+
+  @Test
+  void worksForAGroupWithTakeAndSettle(LocalCluster cluster) {
+    try (BrokerClient admin =
+        BrokerClient.connect("127.0.0.1:" + cluster.node(1).place().grpcPort())) {
+      var settings =
+          GroupSettings.newBuilder().addSubjects("web.work").setRun(10).setRetryMinMillis(1);
+      admin.groups().create("web", settings.build()).join();
+      List.of("first", "fails once", "drains", "left")
+          .forEach(body -> cluster.client(1).publish("web.work", body));
+      open(ALLOWED, envoy.uri("").toString(), "web.work");
+
+      browser.script(
+          """
+          const [url, drain] = [arguments[0], new AbortController()];
+          window.seen = [];
+          import("/raftbroker.js")
+            .then(({ Client }) => new Client([url]).consume("web", (message) => {
+              seen.push(`${message.id} ${message.attempt} ${message.lastFailure}`.trim());
+              message.extend();
+              if (message.text() === "fails once" && message.attempt === 1) throw new Error("boom");
+              if (message.text() === "drains") drain.abort();
+            }, { signal: drain.signal }))
+            .then(() => seen.push("ended well"), (error) => seen.push(`ended with ${error}`));
+          """,
+          envoy.uri("").toString());
+
+      await(
+          "the end",
+          () -> browser.texts("return seen").stream().anyMatch(line -> line.startsWith("ended")));
+      assertThat(browser.texts("return seen"))
+          .containsExactly("1 1", "2 1", "2 2 Error: boom", "3 1", "ended well");
+      assertThat(admin.groups().describe("web").join().getBacklog()).isEqualTo(1);
+      admin.groups().delete("web").join();
+    }
   }
 
   @Test

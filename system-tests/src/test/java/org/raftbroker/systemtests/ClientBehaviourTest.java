@@ -1,8 +1,11 @@
 package org.raftbroker.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.raftbroker.systemtests.ClientDriver.BOUND;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -14,6 +17,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,9 +28,13 @@ import org.junit.jupiter.params.AfterParameterizedClassInvocation;
 import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.FetchRequest;
+import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
@@ -40,6 +48,7 @@ class ClientBehaviourTest {
   private static final String NOBODY = "127.0.0.1:1";
   private static final Duration AT_ONCE = Duration.ofSeconds(2);
   private static final Duration SHORT_TIMEOUT = Duration.ofMillis(300);
+  private static final Duration LONG_LEASE = Duration.ofMinutes(5);
   private static final String TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
   @SuppressWarnings("NullAway.Init")
@@ -48,6 +57,8 @@ class ClientBehaviourTest {
   private final String language;
   private LocalCluster cluster;
   private String subject;
+  private String group;
+  private BrokerClient admin;
 
   ClientBehaviourTest(String language) {
     this.language = language;
@@ -69,7 +80,14 @@ class ClientBehaviourTest {
   void connect(LocalCluster shared, TestInfo test) {
     cluster = shared;
     subject = language + "." + test.getTestMethod().orElseThrow().getName();
+    group = language + "-" + Integer.toHexString(subject.hashCode());
+    admin = BrokerClient.connect(address(1), address(2), address(3));
     client.connect(address(1));
+  }
+
+  @AfterEach
+  void disconnect() {
+    admin.close();
   }
 
   @Test
@@ -94,20 +112,164 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void streamsAndResumesWhileItsNodeTheLeaderIsKilled() {
+  void streamsResumesAndKeepsLeasesWhileItsNodeTheLeaderIsKilled() throws InterruptedException {
     int count = 15_000; // more than any publisher's window
     int leader = cluster.leaderOf(0);
-    client.connect(address(leader), address(leader % 3 + 1), address((leader + 1) % 3 + 1));
-    client.subscribe(subject, 0);
+    String[] leaderFirst = {
+      address(leader), address(leader % 3 + 1), address((leader + 1) % 3 + 1)
+    };
+    client.connect(leaderFirst);
+    client.subscribe(subject + ".a", 0);
+    createGroup(LONG_LEASE);
+    enqueue("a", "hold", "next");
+    try (ClientDriver worker = ClientDriver.start(language)) {
+      worker.connect(leaderFirst);
+      worker.subscribe(subject + ".*", 0);
+      worker.send("consume", group, 2);
+      worker.await("handling", 1);
 
-    client.send("stream", subject, count);
-    client.await("event PublishStream", 1);
-    cluster.node(leader).kill();
+      client.send("stream", subject + ".a", count);
+      client.await("event PublishStream", 1);
+      cluster.node(leader).kill();
 
-    assertThat(client.answer()).isEqualTo(String.join(",", numbered("%d", count)));
-    assertThat(client.printed("event PublishStream")).contains(address(leader) + " 0 false false");
-    assertThat(client.await("received", count)).isEqualTo(numbered("%1$d %1$d", count));
-    assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
+      assertThat(client.answer()).isEqualTo(String.join(",", numbered("%d", count)));
+      assertThat(client.printed("event PublishStream"))
+          .contains(address(leader) + " 0 false false");
+      assertThat(client.await("received", count)).isEqualTo(numbered("%1$d %1$d", count));
+      assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
+      assertThat(worker.await("received", count))
+          .as("of the pattern")
+          .isEqualTo(numbered("%1$d %1$d", count));
+      endHolding();
+      awaitBacklog(0);
+      assertThat(worker.printed("event Consume")).contains(address(leader) + " 0 false false");
+      assertThat(handled(worker, "a")).containsExactly("1 1", "2 1");
+    }
+  }
+
+  @Test
+  void processesSubjectsConcurrentlyAndEachInOrder() {
+    List<String> names = List.of("a", "b", "c");
+    createGroup(LONG_LEASE);
+    for (String name : names) {
+      enqueue(name, "hold");
+      enqueue(name, numbered("%d", 24).toArray(String[]::new));
+    }
+
+    client.send("consume", group, 8);
+
+    assertThat(client.await("handling", 3)).hasSize(3).allMatch(line -> line.endsWith(" 1 1 "));
+    endHolding();
+    awaitBacklog(0);
+    deleteGroupOfWorker();
+    names.forEach(name -> assertThat(handled(client, name)).isEqualTo(numbered("%d 1", 25)));
+  }
+
+  @Test
+  void retriesReleasesAndParks() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "fail", "choose", "next");
+
+    client.send("consume", group, 2);
+
+    awaitBacklog(0);
+    assertThat(admin.groups().deadLetters(group))
+        .extracting(
+            DeadLetter::getId, DeadLetter::getAttempts, d -> d.getReason().replaceAll(".*: ", ""))
+        .containsExactly(tuple(1L, 3, "boom"), tuple(2L, 2, "hopeless"));
+    deleteGroupOfWorker();
+    assertThat(handled(client, "a"))
+        .map(line -> line.replaceAll("\\S+: ", "")) // the exception's class
+        .containsExactly("1 1", "1 2 boom", "1 3 boom", "2 1", "2 1", "2 2 later", "3 1");
+  }
+
+  @Test
+  void losesTheLeaseOfAHandlerThatHangsButNotOneThatWasExtended() {
+    createGroup(Duration.ofMillis(500));
+    enqueue("extended", "hold");
+    client.send("consume", group, 2);
+    client.await("handling", 1);
+
+    enqueue("late", "hang", "next");
+
+    awaitBacklog(1);
+    endHolding();
+    awaitBacklog(0);
+    deleteGroupOfWorker();
+    assertThat(handled(client, "extended")).containsExactly("1 1");
+    assertThat(handled(client, "late"))
+        .map(line -> line.substring(0, 3))
+        .containsExactly("1 1", "1 2", "2 1");
+    assertThat(client.printed("event Settle"))
+        .as("the late settlement")
+        .containsExactly(address(1) + " 0 false false");
+  }
+
+  @Test
+  void drainsAfterSigterm() throws InterruptedException {
+    createGroup(LONG_LEASE);
+    enqueue("a", "hold", "next");
+    try (ClientDriver worker = ClientDriver.start(language)) {
+      worker.connect(address(1));
+      worker.send("consume", group, 2);
+      worker.await("handling", 1);
+
+      worker.terminate();
+      String draining = "" + GroupStatus.Idle.WORKER_BUSY_VALUE; // although one slot is free
+      Awaitility.await().atMost(BOUND).until(() -> worker.printed("idle").contains(draining));
+      endHolding();
+
+      if (language.equals("java")) {
+        assertThat(worker.awaitEnd()).isEqualTo(143);
+      } else {
+        assertThat(worker.answer()).isEqualTo("ok");
+      }
+      assertThat(handled(worker, "a")).containsExactly("1 1");
+      var left = admin.groups().describe(group).join();
+      assertThat(left.getBacklog()).isEqualTo(1);
+      assertThat(left.getInFlight()).isZero();
+    }
+  }
+
+  @Test
+  void administersGroups() {
+    enqueue("a", "first", "second");
+
+    assertThat(client.ask("group", group, group + ".>")).isEqualTo(group);
+    assertThat(client.ask("group", group, group + ".*")).startsWith("error GROUP_EXISTS");
+    assertThat(client.ask("backlog", group)).isEqualTo("2");
+    assertThat(client.ask("ungroup", group)).isEqualTo("ok");
+    assertThat(client.ask("backlog", group)).startsWith("error GROUP_NOT_FOUND");
+    assertThat(atOnce(() -> client.ask("consume", group, 1))).startsWith("error GROUP_NOT_FOUND");
+  }
+
+  @Test
+  void acknowledgesInALoopButNeverAfterAnException() {
+    assumeTrue(language.startsWith("python"), "only Python has a loop");
+    createGroup(LONG_LEASE);
+    enqueue("a", "first", "second", "third");
+
+    assertThat(client.ask("leave", group, "raise")).isEqualTo("error  1/1,2/1");
+    assertThat(client.ask("leave", group, "break")).isEqualTo("2/2,3/1");
+
+    awaitBacklog(0);
+  }
+
+  @Test
+  void startsAPatternFromAPosition() {
+    enqueue("a", "first");
+    enqueue("b", "second");
+
+    assertThat(client.ask("resume", group + ".>").split(" "))
+        .containsExactlyInAnyOrder(group + ".a", group + ".b");
+  }
+
+  @Test
+  void publishesConditionallyAndWithADelay() {
+    assertThat(client.ask("append", subject, 0, 60_000)).isEqualTo("60000 1");
+    assertThat(atOnce(() -> client.ask("append", subject, 0, 1)))
+        .startsWith("error UNEXPECTED_LAST_ID");
+    assertThat(client.ask("append", subject, 1, 5)).isEqualTo("5 2");
   }
 
   @Test
@@ -272,6 +434,44 @@ class ClientBehaviourTest {
     // Drivers pass this as one string instead of a list.
     assertThat(client.ask("connect", "a:1;b:2", 1000, ""))
         .contains("error", "a:1;b:2", "HOST:PORT");
+  }
+
+  private void createGroup(Duration lease) {
+    GroupSettings.Builder settings = GroupSettings.newBuilder().addSubjects(group + ".>");
+    settings.setRun(10).setLeaseMillis(lease.toMillis()).setMaxAttempts(3).setRetryMinMillis(1);
+    admin.groups().create(group, settings.build()).join();
+  }
+
+  private void enqueue(String name, String... bodies) {
+    PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
+    for (String body : bodies) {
+      batch
+          .addMessagesBuilder()
+          .setSubject(group + "." + name)
+          .setBody(ByteString.copyFromUtf8(body));
+    }
+    var unused = cluster.client(1).broker(BOUND).publishBatch(batch.build());
+  }
+
+  private void endHolding() {
+    admin.publish(group, ByteString.EMPTY).join();
+  }
+
+  private void awaitBacklog(long messages) {
+    Awaitility.await()
+        .atMost(BOUND)
+        .pollInterval(Duration.ofMillis(20))
+        .until(() -> admin.groups().describe(group).join().getBacklog(), left -> left == messages);
+  }
+
+  private void deleteGroupOfWorker() {
+    admin.groups().delete(group).join();
+    assertThat(client.answer()).startsWith("error GROUP_NOT_FOUND");
+  }
+
+  /** Returns id, attempt and last failure of each delivery of a subject of the group. */
+  private List<String> handled(ClientDriver worker, String name) {
+    return worker.printed("handling " + group + "." + name).stream().map(String::strip).toList();
   }
 
   private static void assertEverythingFails(String subject, String... words) {

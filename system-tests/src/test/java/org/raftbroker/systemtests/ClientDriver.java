@@ -28,7 +28,19 @@ import org.awaitility.Awaitility;
  * create, update SUBJECT MAX_MESSAGES   the last id and MAX_MESSAGES; so does describe SUBJECT
  * list PREFIX                           the names
  * purge SUBJECT ID, delete SUBJECT      the first id, the next id
+ * append SUBJECT LAST_ID DELAY_MS       the message's delay, and the head with which a
+ *                                       publisher's copy of it was refused
+ * resume PATTERN                        the first subject, and the one after its position
+ * group NAME PATTERN, backlog NAME      the name, the backlog
+ * ungroup NAME                          ok
+ * consume GROUP CONCURRENCY             ok, after SIGTERM. Until then: handling, idle
+ * leave GROUP raise|break               Python only: ID/ATTEMPT of the two turns of a loop
  * </pre>
+ *
+ * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and obeys the body: {@code
+ * fail} throws; {@code choose} releases, then retries, then parks; {@code hang} waits in the first
+ * attempt until the lease is lost; {@code hold} extends the lease and waits for a message on the
+ * subject that has the group's name.
  *
  * <p>Its observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
  */
@@ -101,6 +113,14 @@ final class ClientDriver implements AutoCloseable {
         .until(() -> printed(words).size() >= count || !program.isRunning());
     assertThat(program.isRunning()).as("%s runs; it said: %s", name, program.complaints()).isTrue();
     return printed(words);
+  }
+
+  void terminate() {
+    program.terminate();
+  }
+
+  int awaitEnd() throws InterruptedException {
+    return program.awaitEnd(BOUND);
   }
 
   List<String> printed(String words) {

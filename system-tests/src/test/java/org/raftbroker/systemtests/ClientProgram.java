@@ -110,6 +110,11 @@ final class ClientProgram implements AutoCloseable {
     output.clear();
   }
 
+  /** Sends SIGTERM. Unlike {@link Process#destroy}, this keeps the output open. */
+  void terminate() {
+    process.toHandle().destroy();
+  }
+
   boolean isRunning() {
     return process.isAlive();
   }

@@ -4,10 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /** The programs in the READMEs of the clients, in empty projects, and grpcurl. */
@@ -26,6 +30,36 @@ class ClientsTest {
       assertThat(hello.awaitEnd(BOUND)).as("exit code; it said: %s", hello.complaints()).isZero();
       assertThat(String.join(" ", hello.printed())).matches("published (\\d+) received \\1 hello");
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"java", "go", "python", "node"})
+  void theWorkerInItsReadmeRunsAsWritten(String language, LocalCluster cluster)
+      throws InterruptedException {
+    ClientProgram.build(language);
+    try (BrokerClient admin = BrokerClient.connect(address(cluster, 1));
+        ClientProgram worker = startWorker(language, admin, cluster)) {
+      cluster.client(2).publish("orders.17", "paid");
+      Awaitility.await()
+          .atMost(BOUND)
+          .until(() -> !worker.printed().isEmpty() || !worker.isRunning());
+
+      worker.terminate();
+
+      assertThat(worker.awaitEnd(BOUND))
+          .as("exit code; it said: %s", worker.complaints())
+          .isEqualTo(language.equals("java") ? 143 : 0);
+      assertThat(worker.printed()).containsExactly("paid");
+      assertThat(admin.groups().describe("billing").join().getBacklog()).isZero();
+      admin.groups().delete("billing").join();
+    }
+  }
+
+  private static ClientProgram startWorker(
+      String language, BrokerClient admin, LocalCluster cluster) {
+    GroupSettings orders = GroupSettings.newBuilder().addSubjects("orders.>").build();
+    admin.groups().create("billing", orders, GroupStart.newBuilder().setNow(true).build()).join();
+    return ClientProgram.start(language + "-worker", address(cluster, 1));
   }
 
   @Test

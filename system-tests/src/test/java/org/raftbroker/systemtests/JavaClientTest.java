@@ -9,23 +9,36 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.client.Groups;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
 import org.raftbroker.client.SubscriptionListener;
 import org.raftbroker.client.SubscriptionOptions;
+import org.raftbroker.client.Worker;
+import org.raftbroker.client.WorkerListener;
+import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.GroupDescription;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /** The Java client, while nodes fail. */
@@ -70,6 +83,50 @@ class JavaClientTest {
           .isEqualTo(
               IntStream.rangeClosed(1, MESSAGES).mapToObj(i -> i + " message " + i).toList());
       assertThat(breaks).as("breaks of the subscription").isNotEmpty();
+    }
+  }
+
+  @Test
+  void administersAGroupAndReportsEachSettlement(LocalCluster cluster) throws Exception {
+    BlockingQueue<String> results = new LinkedBlockingQueue<>();
+    WorkerListener listener =
+        new WorkerListener() {
+          @Override
+          public void settled(
+              Settlement sent, @Nullable BrokerClientException refusal, boolean repeated) {
+            results.add(
+                sent.getAction() + " " + sent.getLease().getId() + " " + refusal + " " + repeated);
+          }
+        };
+    Callable<String> next = () -> results.poll(BOUND.toSeconds(), TimeUnit.SECONDS);
+    try (BrokerClient client = client(cluster)) {
+      Groups groups = client.groups();
+      groups.create("java", GroupSettings.newBuilder().addSubjects("java.work").build()).join();
+      client.publish("java.work", body("poison")).join();
+      Worker worker =
+          client.consume(
+              WorkerOptions.of("java").listenedToBy(listener), delivery -> delivery.park("no"));
+
+      assertThat(next.call()).isEqualTo("PARK 1 null false");
+      assertThat(groups.readDeadLetter("java", "java.work", 1).join().getBody())
+          .isEqualTo(body("poison"));
+      assertThat(groups.resendDeadLetter("java", "java.work", 1).join()).isEqualTo(2);
+      assertThat(next.call()).isEqualTo("PARK 2 null false");
+      assertThat(groups.deadLetters("java")).map(DeadLetter::getId).containsExactly(2L);
+      groups.dropDeadLetter("java", "java.work", 2).join();
+      assertThat(groups.deadLetters("java")).isEmpty();
+      groups.seek("java", "java.work", 2).join();
+      assertThat(next.call()).isEqualTo("PARK 2 null false");
+      groups.seek("java", GroupStart.newBuilder().setEarliest(true).build()).join();
+      assertThat(next.call()).isEqualTo("PARK 1 null false");
+
+      worker.drain();
+      worker.await();
+      groups.update("java", GroupSettings.newBuilder().setPaused(true).build()).join();
+      assertThat(groups.list().filter(group -> group.getSettings().getPaused()))
+          .map(GroupDescription::getName)
+          .contains("java");
+      groups.delete("java").join();
     }
   }
 
