@@ -190,7 +190,7 @@ final class MemoryBroker implements AutoCloseable {
           case FROM_TIME_MILLIS ->
               store.firstIdFrom(request.getSubject(), request.getFromTimeMillis());
           case FROM_EARLIEST -> 1;
-          case START_NOT_SET -> store.head(request.getSubject()) + 1;
+          case FROM_POSITION, START_NOT_SET -> store.head(request.getSubject()) + 1;
         };
     ((ServerCallStreamObserver<?>) response)
         .setOnCancelHandler(

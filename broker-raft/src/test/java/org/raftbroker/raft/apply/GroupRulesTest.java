@@ -1,0 +1,267 @@
+package org.raftbroker.raft.apply;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.raft.RandomCommands;
+import org.raftbroker.raft.apply.GroupModel.SubjectModel;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
+import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.storage.rocksdb.StoreConfig;
+
+/** Applies the commands of groups, through their encoding, to a real store. */
+final class GroupRulesTest {
+  private static final List<Subject> SUBJECTS =
+      List.of(new Subject("orders.a"), new Subject("orders.a.b"));
+  private static final Subject ORDERS = SUBJECTS.get(0);
+
+  @TempDir Path directory;
+  private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+  private @Nullable RocksShardStore opened;
+  private long identity;
+
+  @AfterEach
+  void close() {
+    store().close();
+    stores.close();
+  }
+
+  @Test
+  void randomHistoriesAgreeWithTheModel() {
+    RandomCommands.forEachSeed(
+        30,
+        random -> {
+          boolean ordered = random.nextInt(1 << 20) % 2 == 0;
+          GroupModel model = new GroupModel(ordered, ordered && random.nextBoolean());
+          SUBJECTS.forEach(subject -> model.subject(subject).head = store().reader().head(subject));
+          Group group =
+              group(
+                  GroupSettings.newBuilder().setUnordered(!ordered).setStopWhenParked(model.stops));
+          apply(new ReplaceGroup("g", Group.revisionOf(store().reader().group("g")), group));
+          for (int entry = 0; entry < 60; entry++) {
+            group = applyRandomEntry(random, model, group);
+            compare(model);
+          }
+        });
+  }
+
+  private Group applyRandomEntry(Random random, GroupModel model, Group before) {
+    Group group = before;
+    List<Command> commands = new ArrayList<>();
+    List<Outcome> expected = new ArrayList<>();
+    for (int i = random.nextInt(3); i >= 0; i--) {
+      if (random.nextInt(40) == 0) {
+        Group sought = group.soughtTo(0, ++identity);
+        commands.add(new ReplaceGroup("g", group.revision(), sought));
+        commands.add(new AdvanceGroup("g", group.epoch(), List.of(Step.done(ORDERS, 1, 1))));
+        expected.addAll(List.of(ids(1), ids(0)));
+        model.seekAll();
+        group = sought;
+      }
+      List<Step> steps = new ArrayList<>();
+      long[] results = new long[1 + random.nextInt(4)];
+      for (int s = 0; s < results.length; s++) {
+        steps.add(randomStep(random, model));
+        results[s] = model.apply(steps.get(s));
+      }
+      commands.add(new AdvanceGroup("g", group.epoch(), steps));
+      expected.add(ids(results));
+    }
+    assertThat(apply(commands.toArray(Command[]::new))).as("%s", commands).isEqualTo(expected);
+    return group;
+  }
+
+  /** Returns a step that is mostly allowed, and often just not. */
+  private static Step randomStep(Random random, GroupModel model) {
+    Subject subject = SUBJECTS.get(random.nextInt(SUBJECTS.size()));
+    SubjectModel known = model.subject(subject);
+    long first = known.settled.nextClearBit(1);
+    long id =
+        Math.max(
+            1,
+            first
+                + switch (random.nextInt(12)) {
+                  case 0, 1, 2 -> random.nextInt(6) - 2;
+                  case 3 -> 1022 + random.nextInt(6);
+                  default -> 0;
+                });
+    int attempt =
+        Math.max(
+            1,
+            known.failures.getOrDefault(id, 0)
+                + 1
+                + (random.nextInt(5) == 0 ? random.nextInt(3) - 1 : 0));
+    return switch (random.nextInt(16)) {
+      case 0, 1, 2, 3 ->
+          Step.retry(subject, id, attempt, random.nextInt(1_000), "reason " + random.nextInt(9));
+      case 4 -> Step.release(subject, id, attempt, random.nextInt(1_000));
+      case 5, 6 ->
+          Step.park(
+              DeadLetter.newBuilder()
+                  .setSubject(subject.name())
+                  .setId(id)
+                  .setAttempts(attempt)
+                  .build());
+      case 7 -> Step.skip(subject, id, id + random.nextInt(4));
+      case 8 -> Step.of(Step.Kind.SEEK, subject, Math.max(1, id % 1_000 - random.nextInt(3)));
+      case 9, 10 ->
+          Step.of(
+              random.nextBoolean() ? Step.Kind.DROP : Step.Kind.RESEND,
+              subject,
+              Math.max(1, first - 1 - random.nextInt(2)));
+      default -> Step.done(subject, id, attempt);
+    };
+  }
+
+  private void compare(GroupModel model) {
+    Group group = Objects.requireNonNull(store().reader().group("g"));
+    for (Subject subject : SUBJECTS) {
+      SubjectModel expected = model.subject(subject);
+      Cursor cursor = store().reader().cursor(group, subject);
+      long end = expected.settled.length() + 1_100L;
+      assertThat(cursor.isStopped()).isEqualTo(expected.stoppedBy != 0);
+      assertThat(cursor.unsettled(1, end)).isEqualTo(end - expected.settled.cardinality());
+      assertThat(cursor.open()).hasSizeLessThanOrEqualTo(model.ordered ? 1 : Cursor.MAX_OPEN);
+      for (long id = 1; id <= end; id++) {
+        Cursor.Open open =
+            expected.settled.get((int) id)
+                ? null
+                : new Cursor.Open(
+                    expected.failures.getOrDefault(id, 0),
+                    expected.dueMillis.getOrDefault(id, 0L),
+                    expected.reasons.getOrDefault(id, ""));
+        if (!Objects.equals(cursor.unsettled(id), open)) {
+          assertThat(cursor.unsettled(id)).as("%s#%s", subject, id).isEqualTo(open);
+        }
+      }
+    }
+    assertThat(
+            store().reader().deadLetters(group, "", 0, 1_000).stream()
+                .collect(
+                    Collectors.toMap(
+                        letter -> letter.getSubject() + "#" + letter.getId(),
+                        DeadLetter::getAttempts)))
+        .isEqualTo(model.attemptsByLetter);
+    assertThat(group.parked()).isEqualTo(model.attemptsByLetter.size());
+  }
+
+  @Test
+  void onlyAChangeOfTheCurrentRevisionCountsAndItsRepeatSucceeds() {
+    Group first = group(GroupSettings.newBuilder());
+    Group rival = group(GroupSettings.newBuilder());
+
+    assertThat(
+            apply(
+                new ReplaceGroup("g", 0, first),
+                new ReplaceGroup("g", 0, rival),
+                new ReplaceGroup("g", 0, first),
+                new ReplaceGroup("g", rival.revision(), null)))
+        .containsExactly(ids(1), ids(0), ids(1), ids(0));
+    assertThat(store().reader().groups("", 9)).containsExactly(first);
+  }
+
+  @Test
+  void aDeletionLeavesNoRowsEvenOfItsOwnEntry() {
+    Group group = group(GroupSettings.newBuilder());
+
+    apply(
+        new ReplaceGroup("g", 0, group),
+        new AdvanceGroup(
+            "g",
+            group.epoch(),
+            List.of(
+                Step.park(
+                    DeadLetter.newBuilder()
+                        .setSubject(ORDERS.name())
+                        .setId(1)
+                        .setAttempts(1)
+                        .build()))),
+        new ReplaceGroup("g", group.revision(), null));
+
+    assertThat(store().reader().groups("", 9)).isEmpty();
+    assertThat(store().reader().cursor(group, ORDERS).isStarted()).isFalse();
+    assertThat(store().reader().deadLetter(group, ORDERS, 1)).isNull();
+  }
+
+  @Test
+  void aConditionalPublishSeesItsOwnBatchAndItsRefusalChangesNothing() {
+    Subject unknown = SUBJECTS.get(1);
+
+    List<Outcome> outcomes =
+        apply(
+            new AppendBatch(
+                List.of(
+                    expecting(ORDERS, 0, "a"),
+                    expecting(ORDERS, 0, "b"),
+                    expecting(ORDERS, 1, "b"),
+                    expecting(ORDERS, 0, "a"),
+                    expecting(unknown, 7, "c"))));
+
+    assertThat(outcomes)
+        .containsExactly(ids(1, Outcome.unexpected(1), 2, 1, Outcome.unexpected(0)));
+    assertThat(store().reader().subject(unknown)).isNull();
+  }
+
+  private static NewMessage expecting(Subject subject, long lastId, String key) {
+    return new NewMessage(
+        subject, ByteString.EMPTY, 0, Map.of(), new NewMessage.Idempotency(key, 60), lastId, 0);
+  }
+
+  private Group group(GroupSettings.Builder settings) {
+    long id = ++identity;
+    return new Group("g", settings.addSubjects("orders.>").build(), id, id, id, 1, 0, 0);
+  }
+
+  private List<Outcome> apply(Command... commands) {
+    byte[] encoded =
+        CommandCodec.encodeEntry(
+            1_000,
+            Stream.of(commands)
+                .map(command -> new Submission(Submission.NO_ORIGIN, 0, command))
+                .toList());
+    Applied applied =
+        Applier.apply(
+            store().view(),
+            CommandCodec.decodeEntry(1, store().appliedIndex() + 1, ByteBuffer.wrap(encoded)));
+    store().write(applied.changes());
+    return applied.outcomes();
+  }
+
+  private RocksShardStore store() {
+    if (opened == null) {
+      opened = stores.open(directory.resolve("store"));
+    }
+    return opened;
+  }
+
+  private static Outcome ids(long... ids) {
+    return new Outcome(ids, new int[0]);
+  }
+}
