@@ -117,10 +117,10 @@ class BadInputTest {
             INVALID_ARGUMENT,
             "SUBJECT_INVALID"),
         call(
-            "subscribe wildcard",
-            b -> first(b.subscribe(subscribe("a.*").build())),
+            "subscribe misplaced wildcard",
+            b -> first(b.subscribe(subscribe("a*").build())),
             INVALID_ARGUMENT,
-            "WILDCARD_NOT_ALLOWED"),
+            "SUBJECT_INVALID"),
         call(
             "subscribe from id 0",
             b -> first(b.subscribe(subscribe("a").setFromId(0).build())),

@@ -20,13 +20,16 @@ import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.IncIdxRequest;
+import org.raftbroker.proto.LeasedMessage;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.AdminGrpc.AdminBlockingStub;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
@@ -47,6 +50,35 @@ class NodeWithoutReplicaTest {
 
   /** How many of the three replicas to kill, one after the other. */
   private static final int KILLED = Integer.getInteger("killedReplicas", 2);
+
+  @Test
+  void groupsAndPatternsWorkThereAcrossAChangeOfLeader(LocalCluster cluster)
+      throws InterruptedException {
+    NodeClient outside = cluster.client(OUTSIDE);
+    Taker.create(outside, "outside", GroupSettings.newBuilder().addSubjects("jobs.>"));
+    try (Taker worker = new Taker(outside, "outside", 1);
+        Inbox<MessageResponse> jobs =
+            Inbox.open(
+                outside,
+                BrokerGrpc.getSubscribeMethod(),
+                SubscribeRequest.newBuilder().setSubject("jobs.>").build())) {
+      outside.publish("jobs.a", "m1");
+      LeasedMessage first = worker.next();
+
+      assertThat(
+              cluster
+                  .client(cluster.leaderOf(0))
+                  .admin(PATIENCE)
+                  .transferLeadership(TransferLeadershipRequest.getDefaultInstance())
+                  .getLeaderId())
+          .isNotEmpty();
+
+      assertThat(worker.settle(outside, first, Settlement.Action.DONE)).isEmpty();
+      outside.publish("jobs.a", "m2");
+      assertThat(worker.next().getMessage().getId()).isEqualTo(2);
+      assertThat(List.of(jobs.take().getId(), jobs.take().getId())).containsExactly(1L, 2L);
+    }
+  }
 
   @Test
   void everyCallWorksThere(LocalCluster cluster) throws InterruptedException {

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
@@ -38,16 +39,26 @@ import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
 import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.ConsumeRequest;
+import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishResult;
+import org.raftbroker.proto.SettleRequest;
+import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
+import org.raftbroker.proto.admin.CreateGroupRequest;
+import org.raftbroker.proto.admin.DeadLetterRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.ListGroupsRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
+import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
@@ -103,8 +114,27 @@ class PermissionsTest {
                 Action.FETCH,
                 Action.RESERVE,
                 Action.BROADCAST,
+                Action.CONSUME,
                 Action.ADMINISTER));
-    Set<String> answerInPart = Set.of("PublishBatch", "PublishStream", "ListSubjects");
+    Taker.create(
+        cluster.nodes.client(1),
+        "payroll",
+        GroupSettings.newBuilder().addSubjects("other.>").addSubjects("payroll"));
+    Set<String> answerInPart =
+        Set.of("PublishBatch", "PublishStream", "ListSubjects", "ListGroups");
+    assertThat(
+            other.admin(BOUND).listGroups(ListGroupsRequest.getDefaultInstance()).getGroupsList())
+        .isEmpty();
+    assertThat(
+            Refusal.of(
+                    () ->
+                        other
+                            .broker(BOUND)
+                            .subscribe(SubscribeRequest.newBuilder().setSubject("*.a").build())
+                            .next())
+                .reason())
+        .as("a pattern that is wider than the permission")
+        .isEqualTo("NOT_PERMITTED");
 
     assertThat(
             Stream.of(BrokerGrpc.getServiceDescriptor(), AdminGrpc.getServiceDescriptor())
@@ -120,8 +150,26 @@ class PermissionsTest {
     Message.Builder request =
         ((Message) method.parseRequest(InputStream.nullInputStream())).toBuilder();
     request.getDescriptorForType().getFields().stream()
-        .filter(field -> field.getName().matches("subject|principal"))
+        .filter(field -> field.getName().matches("subject|principal|group|name"))
         .forEach(field -> request.setField(field, "payroll"));
+    // These are checked before the permission.
+    if (request instanceof ConsumeRequest.Builder consume) {
+      consume.getWorkerBuilder().setGroup("payroll");
+    } else if (request instanceof SettleRequest.Builder settle) {
+      settle
+          .addSettlementsBuilder()
+          .setAction(Settlement.Action.DONE)
+          .getLeaseBuilder()
+          .setSubject("other.a")
+          .setId(1)
+          .setAttempt(1);
+    } else if (request instanceof CreateGroupRequest.Builder create) {
+      create.getSettingsBuilder().addSubjects("payroll");
+    } else if (request instanceof SeekGroupRequest.Builder seek) {
+      seek.getStartBuilder().setNow(true);
+    } else if (request instanceof DeadLetterRequest.Builder letter) {
+      letter.setId(1);
+    }
     return Refusal.of(
         () ->
             ClientCalls.blockingUnaryCall(
@@ -168,6 +216,21 @@ class PermissionsTest {
     } while (!token.isEmpty());
 
     assertThat(listed).isEqualTo(visible);
+  }
+
+  @Test
+  void aWorkerEndsWithItsPermission() throws Exception {
+    NodeClient worker = cluster.client(cluster.key("worker", Action.CONSUME, Action.FETCH));
+    Taker.create(
+        cluster.nodes.client(1), "worker", GroupSettings.newBuilder().addSubjects("worker.>"));
+    Iterator<ConsumeResponse> frames =
+        worker.broker(BOUND).take(Worker.newBuilder().setGroup("worker").build());
+    assertThat(frames.next().hasStatus()).isTrue();
+
+    cluster.administer("permissions revoke key:worker consume worker.>");
+
+    assertThatThrownBy(() -> frames.forEachRemaining(frame -> {}))
+        .hasMessageContaining("no permission to consume");
   }
 
   @Test

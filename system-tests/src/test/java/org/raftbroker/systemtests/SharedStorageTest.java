@@ -30,10 +30,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
+import org.raftbroker.proto.LeasedMessage;
+import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.DeadLetterRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
@@ -146,6 +153,45 @@ class SharedStorageTest {
                   .containsEntry("max_age_seconds", 1);
               assertThat(rowsInCassandra(subject, 10_000)).isZero();
             });
+  }
+
+  @Test
+  void groupsAndPatternsReadTheArchive() throws InterruptedException {
+    NodeClient node = cluster().client(1);
+    publishAll(node, "archived.a", 1, 5);
+    awaitAllArchived(cluster());
+    Taker.create(node, "archived", GroupSettings.newBuilder().addSubjects("archived.>").setRun(2));
+
+    try (Taker worker = new Taker(node, "archived", 1);
+        Inbox<MessageResponse> all =
+            Inbox.open(
+                node,
+                BrokerGrpc.getSubscribeMethod(),
+                SubscribeRequest.newBuilder()
+                    .setSubject("archived.>")
+                    .setFromEarliest(true)
+                    .build())) {
+      for (int id = 1; id <= 5; id++) {
+        LeasedMessage next = worker.next();
+        assertThat(List.of(next.getMessage().getBody(), all.take().getBody()))
+            .containsOnly(ByteString.copyFromUtf8("m" + id));
+        assertThat(
+                worker.settle(
+                    node, next, id == 5 ? Settlement.Action.PARK : Settlement.Action.DONE))
+            .isEmpty();
+      }
+    }
+    assertThat(
+            node.admin(BOUND)
+                .readDeadLetter(
+                    DeadLetterRequest.newBuilder()
+                        .setGroup("archived")
+                        .setSubject("archived.a")
+                        .setId(5)
+                        .build())
+                .getBody()
+                .toStringUtf8())
+        .isEqualTo("m5");
   }
 
   private static void update(NodeClient client, String subject, SubjectSettings.Builder settings) {

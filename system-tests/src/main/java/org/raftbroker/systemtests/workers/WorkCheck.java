@@ -1,0 +1,122 @@
+package org.raftbroker.systemtests.workers;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Judges what the workers of an ordered group with runs of one message have seen. Pure. */
+public final class WorkCheck {
+  /** A broken promise. */
+  public enum Violation {
+    /** An acknowledged message was neither handled successfully nor parked. */
+    UNSETTLED,
+    /** A handler began while another one had the subject. */
+    HELD_TWICE,
+    /** A message began before the previous one of its subject had ended, or after a later one. */
+    OUT_OF_ORDER,
+    SETTLED_TWICE,
+    /** A message began after the broker had confirmed its settlement. */
+    RETURNED,
+    /** A message began again, although its previous worker had neither failed nor died. */
+    TAKEN_FROM_THE_LIVING
+  }
+
+  /**
+   * The places where promises were broken.
+   *
+   * @param redelivered how often a message began again after the death of its worker
+   */
+  public record Verdict(Map<Violation, List<String>> findings, long redelivered) {
+    public int count(Violation violation) {
+      return findings.getOrDefault(violation, List.of()).size();
+    }
+  }
+
+  private final Map<Violation, List<String>> findings = new EnumMap<>(Violation.class);
+  private final Map<Integer, Long> killedNanos = new HashMap<>();
+  private final Set<String> parked;
+  private long redelivered;
+
+  private WorkCheck(Set<String> parked) {
+    this.parked = parked;
+  }
+
+  /**
+   * Checks the events of all workers.
+   *
+   * @param heads the highest acknowledged id of each subject
+   * @param parked the dead letters, as {@link #name} writes them
+   */
+  public static Verdict of(Map<String, Long> heads, Set<String> parked, List<WorkEvent> events) {
+    WorkCheck check = new WorkCheck(parked);
+    events.stream()
+        .filter(event -> event.kind() == WorkEvent.Kind.KILLED)
+        .forEach(event -> check.killedNanos.put(event.worker(), event.nanos()));
+    Map<String, List<WorkEvent>> bySubject =
+        events.stream()
+            .sorted(Comparator.comparingLong(WorkEvent::nanos))
+            .collect(Collectors.groupingBy(WorkEvent::subject));
+    heads.forEach(
+        (subject, head) -> check.check(subject, head, bySubject.getOrDefault(subject, List.of())));
+    return new Verdict(check.findings, check.redelivered);
+  }
+
+  public static String name(String subject, long id) {
+    return subject + "#" + id;
+  }
+
+  private void check(String subject, long head, List<WorkEvent> events) {
+    Set<Long> succeeded = new HashSet<>();
+    Set<Long> settled = new HashSet<>();
+    WorkEvent last = null; // of a handler
+    for (WorkEvent event : events) {
+      if (event.kind() == WorkEvent.Kind.SETTLED) {
+        require(settled.add(event.id()), Violation.SETTLED_TWICE, event);
+        continue;
+      }
+      if (event.kind() == WorkEvent.Kind.BEGAN) {
+        require(!settled.contains(event.id()), Violation.RETURNED, event);
+        long lastId = last == null ? 0 : last.id();
+        boolean mayMoveOn =
+            lastId == 0 || succeeded.contains(lastId) || parked.contains(name(subject, lastId));
+        require(
+            event.id() == lastId || (event.id() == lastId + 1 && mayMoveOn),
+            Violation.OUT_OF_ORDER,
+            event);
+        if (last != null) {
+          checkHandOver(last, event);
+        }
+      } else if (event.kind() == WorkEvent.Kind.SUCCEEDED) {
+        succeeded.add(event.id());
+      }
+      last = event;
+    }
+    for (long id = 1; id <= head; id++) {
+      require(
+          succeeded.contains(id) || parked.contains(name(subject, id)),
+          Violation.UNSETTLED,
+          name(subject, id));
+    }
+  }
+
+  private void checkHandOver(WorkEvent last, WorkEvent next) {
+    boolean isDead = killedNanos.getOrDefault(last.worker(), Long.MAX_VALUE) < next.nanos();
+    require(isDead || last.kind() != WorkEvent.Kind.BEGAN, Violation.HELD_TWICE, next);
+    if (next.id() == last.id() && last.kind() != WorkEvent.Kind.FAILED) {
+      require(isDead, Violation.TAKEN_FROM_THE_LIVING, last + " and " + next);
+      redelivered += isDead ? 1 : 0;
+    }
+  }
+
+  private void require(boolean holds, Violation otherwise, Object where) {
+    if (!holds) {
+      findings.computeIfAbsent(otherwise, violation -> new ArrayList<>()).add(where.toString());
+    }
+  }
+}

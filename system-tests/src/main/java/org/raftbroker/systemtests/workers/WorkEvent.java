@@ -1,0 +1,37 @@
+package org.raftbroker.systemtests.workers;
+
+/**
+ * What a worker has seen of one lease.
+ *
+ * @param nanos by {@link System#nanoTime}, which all processes of a machine share
+ */
+public record WorkEvent(long nanos, int worker, Kind kind, String subject, long id, int attempt) {
+  /** What happened. */
+  public enum Kind {
+    /** The handler began. */
+    BEGAN,
+    /** The handler returned. */
+    SUCCEEDED,
+    /** The handler threw. */
+    FAILED,
+    /** The broker confirmed the settlement {@code DONE}. */
+    SETTLED,
+    /** The worker's process was killed; the lease is empty. */
+    KILLED
+  }
+
+  String line() {
+    return nanos + " " + worker + " " + kind + " " + subject + " " + id + " " + attempt + "\n";
+  }
+
+  static WorkEvent parse(String line) {
+    String[] words = line.split(" ", -1);
+    return new WorkEvent(
+        Long.parseLong(words[0]),
+        Integer.parseInt(words[1]),
+        Kind.valueOf(words[2]),
+        words[3],
+        Long.parseLong(words[4]),
+        Integer.parseInt(words[5]));
+  }
+}
