@@ -181,7 +181,12 @@ final class Driver {
 
   private void handle(String group, Delivery delivery) throws InterruptedException {
     MessageResponse message = delivery.message();
-    say("handling", message.getSubject(), message.getId(), delivery.attempt(), delivery.lastFailure());
+    say(
+        "handling",
+        message.getSubject(),
+        message.getId(),
+        delivery.attempt(),
+        delivery.lastFailure());
     switch (message.getBody().toStringUtf8()) {
       case "fail" -> throw new IllegalStateException("boom");
       case "choose" -> {
