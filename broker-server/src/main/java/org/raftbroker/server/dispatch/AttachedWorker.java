@@ -1,5 +1,6 @@
 package org.raftbroker.server.dispatch;
 
+import java.util.concurrent.TimeUnit;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -29,7 +30,10 @@ final class AttachedWorker {
   /** Most messages that it holds, so that their leases fit into the frame with which it returns. */
   private static final int MAX_MESSAGES = 10_000;
 
-  private final Attach attach;
+  /** What is unread for longer waits at the worker's node, which has its own limit, and must not delay other workers. */
+private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+private final Attach attach;
   private final Consumer<DispatchResponse> link;
 
   /** By token; includes those that have expired, until the worker shows that it is alive. */
@@ -38,6 +42,7 @@ final class AttachedWorker {
   private final Queue<Verdicts> unanswered = new ArrayDeque<>();
   private DispatchResponse.@Nullable Builder frame;
   private long unreadBytes;
+private long sentNanos;
   private int lent;
   private boolean knowsOfWork;
   private boolean draining;
@@ -110,7 +115,13 @@ final class AttachedWorker {
     to.hold(run);
   }
 
-  void send(HeldRun run, DispatchedRun content) {
+  /** Returns the bytes of large frames that are on their way, and therefore in the memory of nodes. */
+long transitBytes(long nowNanos) {
+return closed || unreadBytes < Link.CONFIRMED_BYTES || nowNanos - sentNanos > TRANSIT_NANOS ? 0 : unreadBytes;
+}
+
+void send(HeldRun run, DispatchedRun content, long nowNanos) {
+sentNanos = nowNanos;
     hold(run);
     frame().addRuns(content);
     unreadBytes += content.getSerializedSize();

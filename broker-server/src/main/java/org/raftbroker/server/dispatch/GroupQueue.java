@@ -37,8 +37,10 @@ final class GroupQueue {
 
   private static final int MAX_TURN_BYTES = 4 << 20;
 
-  /** Most reads of the archive at a time. */
-  private static final int MAX_READS = 32;
+  /** Most bytes on their way to all workers. Without it, each of a thousand could be sent megabytes at once. */
+private static final int MAX_TRANSIT_BYTES = 16 << 20;
+
+/** Most reads of the archive at a time; each may return a message of the largest size. */ private static final int MAX_READS = 8;
 
   /**
    * It outlives its last worker by this time, because a new one would have to sweep all subjects.
@@ -212,7 +214,8 @@ final class GroupQueue {
       hasMore = agenda.sweepOn(nowMillis);
       hasMore |= takeTurns(nowMillis);
     }
-    offerWork(mayLease ? agenda.ready() : 0);
+    if (!proposer.isFull()) { leases.parkNext(); }
+offerWork(mayLease ? agenda.ready() : 0);
     proposer.flush();
     workers.values().forEach(AttachedWorker::flush);
     if (hasMore) {
@@ -226,13 +229,15 @@ final class GroupQueue {
 
   /** Returns whether it stopped only to let others have their turn. */
   private boolean takeTurns(long nowMillis) {
-    long bytes = 0;
-    for (int turns = 0; turns < MAX_TURNS && bytes < MAX_TURN_BYTES; turns++) {
+    long nowNanos = reign.nanos();
+long roomBytes = MAX_TRANSIT_BYTES;
+for (AttachedWorker worker : workers.values()) { roomBytes -= worker.transitBytes(nowNanos); }
+long bytes = 0; for (int turns = 0; turns < MAX_TURNS && bytes < MAX_TURN_BYTES; turns++) {
       while (!line.isEmpty() && !line.element().hasRoom()) {
         line.remove().isInLine = false;
       }
       boolean isLimited =
-          proposer.isFull() || reads >= MAX_READS || leases.inFlight >= reign.maxInFlight();
+          bytes >= roomBytes || proposer.isFull() || reads >= MAX_READS || leases.inFlight >= reign.maxInFlight();
       Lane lane = line.isEmpty() || isLimited ? null : agenda.poll();
       if (lane == null) {
         return turns > 0 && agenda.isSweeping();
@@ -270,7 +275,7 @@ final class GroupQueue {
               .setLastFailure(open.reason()));
     }
     DispatchedRun content = run.build();
-    worker.send(leases.grant(token, lane, granted), content);
+    worker.send(leases.grant(token, lane, granted), content, reign.nanos());
     return content.getSerializedSize();
   }
 

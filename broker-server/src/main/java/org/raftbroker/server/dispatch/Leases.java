@@ -1,5 +1,8 @@
 package org.raftbroker.server.dispatch;
 
+import java.util.ArrayDeque;
+import org.raftbroker.storage.MessageRun;
+import java.util.Queue;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -31,6 +34,12 @@ final class Leases {
   private final Reign reign;
   private final Map<Long, HeldRun> runs = new HashMap<>();
 
+// Dead letters without their content. It is read for one at a time, because each may have megabytes.
+private final Queue<Parking> parking = new ArrayDeque<>();
+private boolean readsContent;
+
+private record Parking(Lane lane, DeadLetter letter, Consumer<Verdict> answer) {}
+
   /** Messages in all runs. */
   int inFlight;
 
@@ -43,8 +52,7 @@ final class Leases {
   }
 
   boolean isEmpty() {
-    return runs.isEmpty();
-  }
+    return runs.isEmpty() && parking.isEmpty(); }
 
   HeldRun grant(long token, Lane lane, List<Lease> leases) {
     HeldRun run = new HeldRun(token, lane, leases);
@@ -189,8 +197,7 @@ final class Leases {
       case RETRY, PARK -> {
         if (settlement.getAction() == Settlement.Action.PARK
             || lease.getAttempt() >= group.settings().getMaxAttempts()) {
-          lane.unfinished++;
-          park(
+          parking.add(new Parking(
               lane,
               DeadLetter.newBuilder()
                   .setSubject(lease.getSubject())
@@ -199,7 +206,8 @@ final class Leases {
                   .setReason(settlement.getReason())
                   .setWorker(run.workerName())
                   .build(),
-              answer);
+              answer));
+queue.wake();
         } else {
           long dueMillis =
               reign.millis() + (millis == 0 ? group.backoffMillis(lease.getAttempt()) : millis);
@@ -222,35 +230,27 @@ final class Leases {
     }
   }
 
-  /**
-   * Reads the message again, because runs keep none, and parks it. One that has expired or was
-   * removed since is skipped.
-   */
-  private void park(Lane lane, DeadLetter letter, Consumer<Verdict> answer) {
-    reign.when(
-        reign.shard.readHere(lane.subject, letter.getId(), 1),
-        (read, failure) -> {
-          if (read == null) {
-            reign.later(ARCHIVE_RETRY_MILLIS, () -> park(lane, letter, answer));
-            return;
-          }
-          lane.unfinished--;
-          if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
-            propose(lane, Step.done(lane.subject, letter.getId(), letter.getAttempts()), answer);
-            return;
-          }
-          MessageResponse message = MessageFrame.decode(read.messages().get(0).frame());
-          propose(
-              lane,
-              Step.park(
-                  letter.toBuilder()
-                      .setPublishedAtMillis(message.getPublishedAtMillis())
-                      .setBody(message.getBody())
-                      .putAllHeaders(message.getHeadersMap())
-                      .build()),
-              answer);
-        });
-  }
+/** Reads the message of the next dead letter again, because runs keep none, and proposes to park it. */
+void parkNext() {
+Parking next = readsContent ? null : parking.peek();
+if (next == null) { return; }
+readsContent = true;
+reign.when(reign.shard.readHere(next.lane.subject, next.letter.getId(), 1), (read, failure) -> {
+if (read == null) { reign.later(ARCHIVE_RETRY_MILLIS, () -> readsContent = false); return; }
+readsContent = false;
+parking.remove();
+propose(next.lane, parked(next, read), next.answer);
+});
+}
+
+private static Step parked(Parking parking, MessageRun read) {
+DeadLetter letter = parking.letter;
+if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
+return Step.done(parking.lane.subject, letter.getId(), letter.getAttempts()); // it has expired, or was removed
+}
+MessageResponse message = MessageFrame.decode(read.messages().get(0).frame());
+return Step.park(letter.toBuilder().setPublishedAtMillis(message.getPublishedAtMillis()).setBody(message.getBody()).putAllHeaders(message.getHeadersMap()).build());
+}
 
   /** Proposes the step of a taken id, which stays taken until the step is committed. */
   private void propose(Lane lane, Step step, Consumer<Verdict> answer) {

@@ -30,8 +30,7 @@ final class ShardLink {
   /** A leader sends a status each second. */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** Less than the leader sends unconfirmed, so that it never waits for the rest. */
-  private static final long CONFIRMED_BYTES = 128 * 1024;
+  
 
   /** With the longest subjects and reasons, they still fit into a frame. */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
@@ -177,7 +176,7 @@ final class ShardLink {
   }
 
   void confirmRead() {
-    if (unconfirmedBytes >= CONFIRMED_BYTES) {
+    if (unconfirmedBytes >= Link.CONFIRMED_BYTES) {
       send(DispatchRequest.newBuilder().setReadBytes(unconfirmedBytes).build());
       unconfirmedBytes = 0;
     }
