@@ -37,7 +37,10 @@ final class Census {
   /** After a count, the next one waits this many times as long as it took. */
   private static final int PAUSE_FACTOR = 20;
 
-  private static final int PAGE = 1_000;
+  /** A count that takes longer is not repeated for each caller: a page that polls would keep a processor busy. */
+private static final long EXPENSIVE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+private static final int PAGE = 1_000;
 
   private final ReplicatedShard shard;
   private final InstantSource clock;
@@ -48,7 +51,10 @@ final class Census {
   // Counts that callers wait for and that have not begun, by name. Callers share them.
   private final Map<String, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
 
-  Census(ReplicatedShard shard, InstantSource clock, ScheduledExecutorService threads) {
+  // Until when the last count of a large group must do, by epoch.
+private final Map<Long, Long> restNanos = new ConcurrentHashMap<>();
+
+Census(ReplicatedShard shard, InstantSource clock, ScheduledExecutorService threads) {
     this.shard = shard;
     this.clock = clock;
     this.threads = threads;
@@ -70,8 +76,9 @@ final class Census {
     return counted.values();
   }
 
-  /** Completes after a count that began after this call. */
-  CompletableFuture<Void> recount(Group group) {
+  /** Completes after a count that began after this call; at once if an expensive one is recent. */ CompletableFuture<Void> recount(Group group) {
+restNanos.values().removeIf(until -> System.nanoTime() - until > 0);
+if (restNanos.containsKey(group.epoch())) { return CompletableFuture.completedFuture(null); }
     CompletableFuture<Void> own = new CompletableFuture<>();
     CompletableFuture<Void> shared = wanted.putIfAbsent(group.name(), own);
     if (shared == null) {
@@ -126,6 +133,7 @@ final class Census {
   }
 
   private void count(Group group) {
+long beginNanos = System.nanoTime();
     long nowMillis = clock.millis();
     GroupCount.Builder count = GroupCount.newBuilder().setCountedAtMillis(nowMillis);
     for (String prefix : group.prefixes()) {
@@ -135,7 +143,9 @@ final class Census {
         afterName = page.lastName();
       }
     }
-    counted.merge(
+    long tookNanos = System.nanoTime() - beginNanos;
+if (tookNanos > EXPENSIVE_NANOS) { restNanos.put(group.epoch(), System.nanoTime() + tookNanos * PAUSE_FACTOR / 4); }
+counted.merge(
         group.name(),
         GroupState.newBuilder().setGroup(group.toProto()).setCount(count).build(),
         (other, own) ->
