@@ -4,16 +4,19 @@ import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.bench.BenchException;
 import org.raftbroker.bench.PublishMode;
+import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.proto.MessageResponse;
 import picocli.AutoComplete;
 import picocli.CommandLine;
@@ -42,7 +45,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "1:the server refused, or a check failed",
       "2:wrong usage",
       "3:no server available, or no answer in time (safe to try again where the command says so)",
-      "4:no such message, subject or member",
+      "4:no such message, subject, group or member",
       "130:interrupted"
     })
 public final class Brokerctl {
@@ -50,10 +53,13 @@ public final class Brokerctl {
       List.of(
           PublishCommand.class,
           SubscribeCommand.class,
+          ConsumeCommand.class,
           FetchCommand.class,
           BroadcastCommand.class,
           IncIdxCommand.class,
           SubjectsCommand.class,
+          GroupsCommand.class,
+          DeadLettersCommand.class,
           ClusterCommand.class,
           CertsCommand.class,
           KeysCommand.class,
@@ -63,6 +69,8 @@ public final class Brokerctl {
           VerifyCommand.class,
           BenchCommand.class,
           CompletionCommand.class);
+
+  private static final int ROWS_AT_A_TIME = 1000;
 
   private static final Duration FLUSH_ON_INTERRUPT = Duration.ofMillis(500);
 
@@ -193,22 +201,44 @@ public final class Brokerctl {
     terminal.line(json() ? Json.line(json) : text);
   }
 
+  /** Prints a table, or JSON for each item. Prints in parts, so the list may exceed the memory. */
+  <T> void print(
+      Stream<T> items,
+      String titles,
+      Function<T, List<?>> cells,
+      Function<T, Map<String, Object>> json) {
+    TextTable table = new TextTable(titles);
+    Iterator<T> left = items.iterator();
+    do {
+      for (int i = 0; i < ROWS_AT_A_TIME && left.hasNext(); i++) {
+        if (json()) {
+          terminal.line(Json.line(json.apply(left.next())));
+        } else {
+          table.row(cells.apply(left.next()).toArray());
+        }
+      }
+      if (!json()) {
+        table.take().forEach(terminal::line);
+      }
+    } while (terminal.flush() && left.hasNext());
+  }
+
   /**
-   * Prints a message. In text, {@code raw} leaves out the line end, and {@code withId} prints the
-   * id and a tab before the body.
+   * Prints a message. In text, {@code raw} leaves out the line end; the subject and the id come
+   * before the body, each with a tab.
    */
-  void print(MessageResponse message, boolean raw, boolean withId) {
+  void print(MessageResponse message, boolean raw, boolean withSubject, boolean withId) {
     if (json()) {
-      terminal.line(Json.message(message));
+      terminal.line(Json.line(Json.message(message)));
       return;
+    }
+    if (withSubject) {
+      terminal.out().print(message.getSubject() + "\t");
     }
     if (withId) {
       terminal.out().print(message.getId() + "\t");
     }
-    terminal.out().writeBytes(message.getBody().toByteArray());
-    if (!raw) {
-      terminal.out().write('\n');
-    }
+    terminal.body(message.getBody(), raw);
   }
 
   private static int usage(Terminal terminal, ParameterException e) {
@@ -245,6 +275,9 @@ public final class Brokerctl {
     terminal.flush();
     if (e instanceof InterruptedException || Thread.interrupted()) {
       return ExitCode.INTERRUPTED;
+    }
+    if (e instanceof BrokerClientException call) {
+      return failed(terminal, Failure.of(call));
     }
     if (e instanceof Failure failure) {
       terminal.note(failure.line());

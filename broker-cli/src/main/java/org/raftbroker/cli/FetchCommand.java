@@ -22,7 +22,7 @@ final class FetchCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    parent.print(Servers.answer(parent.servers().client().fetch(subject, id)), raw, false);
+    parent.print(Servers.answer(parent.servers().client().fetch(subject, id)), raw, false, false);
     return ExitCode.OK;
   }
 }

@@ -41,7 +41,7 @@ final class Json {
     return GSON.toJson(object);
   }
 
-  static String message(MessageResponse message) {
+  static Map<String, Object> message(MessageResponse message) {
     Map<String, Object> json =
         object(
             "subject", message.getSubject(),
@@ -50,17 +50,33 @@ final class Json {
     if (message.getExpiresAtMillis() != 0) {
       json.put("expiresAtMillis", message.getExpiresAtMillis());
     }
-    if (message.getHeadersCount() > 0) {
-      json.put("headers", message.getHeadersMap());
+    if (message.getDeliverAtMillis() != 0) {
+      json.put("deliverAtMillis", message.getDeliverAtMillis());
     }
     json.put("previousId", message.getPreviousId());
     json.put("checksum", Integer.toUnsignedLong(message.getChecksum()));
-    ByteString body = message.getBody();
+    return withContent(withPosition(json, message), message.getHeadersMap(), message.getBody());
+  }
+
+  /** Adds the position of a pattern's frame to an object. */
+  static Map<String, Object> withPosition(Map<String, Object> json, MessageResponse frame) {
+    if (!frame.getPosition().isEmpty()) {
+      json.put("position", StartAtConverter.text(frame.getPosition()));
+    }
+    return json;
+  }
+
+  /** Adds headers and a body to an object. */
+  static Map<String, Object> withContent(
+      Map<String, Object> json, Map<String, String> headers, ByteString body) {
+    if (!headers.isEmpty()) {
+      json.put("headers", headers);
+    }
     if (body.isValidUtf8()) {
       json.put("body", body.toStringUtf8());
     } else {
       json.put("bodyBase64", Base64.getEncoder().encodeToString(body.toByteArray()));
     }
-    return line(json);
+    return json;
   }
 }

@@ -51,8 +51,8 @@ final class KeysCommand extends PolicyCommand {
 
   @Command(description = "Lists the names of the keys.")
   void list() throws InterruptedException {
-    print(
-        policy().getKeysList(),
+    parent.print(
+        policy().getKeysList().stream(),
         "NAME,EXPIRES",
         key ->
             List.of(

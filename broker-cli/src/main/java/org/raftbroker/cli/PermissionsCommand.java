@@ -73,10 +73,9 @@ final class PermissionsCommand extends PolicyCommand {
 
   @Command(description = "Lists all permissions.")
   void list() throws InterruptedException {
-    print(
+    parent.print(
         policy().getPermissionsList().stream()
-            .sorted(Comparator.comparing(Permission::getPrincipal))
-            .toList(),
+            .sorted(Comparator.comparing(Permission::getPrincipal)),
         "PRINCIPAL,ACTIONS,SUBJECTS",
         each -> List.of(each.getPrincipal(), String.join(",", actions(each)), each.getSubjects()),
         each ->

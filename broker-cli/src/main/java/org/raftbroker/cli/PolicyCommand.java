@@ -1,8 +1,6 @@
 package org.raftbroker.cli;
 
 import java.util.List;
-import java.util.Map;
-import java.util.function.Function;
 import org.raftbroker.client.Repeatable;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.AdminGrpc;
@@ -43,17 +41,5 @@ abstract class PolicyCommand {
               + String.join(", ", behind)
               + "; a node applies the change when it reaches the others");
     }
-  }
-
-  /** Prints a table, or one line of JSON for each item. */
-  final <T> void print(
-      List<T> items,
-      String titles,
-      Function<T, List<?>> cells,
-      Function<T, Map<String, Object>> json) {
-    TextTable table = new TextTable(titles);
-    items.forEach(item -> table.row(cells.apply(item).toArray()));
-    (parent.json() ? items.stream().map(json).map(Json::line).toList() : table.take())
-        .forEach(parent.terminal::line);
   }
 }

@@ -66,12 +66,30 @@ final class PublishCommand implements Callable<Integer> {
       })
   @Nullable String key;
 
+  @Option(
+      names = "--expected-last-id",
+      paramLabel = "ID",
+      description =
+          "Publish only if this is the subject's highest id so far; 0: only as its first message.")
+  @Nullable Long expectedLastId;
+
+  @Option(
+      names = "--deliver-after",
+      paramLabel = "DURATION",
+      description =
+          "Groups deliver the message no earlier, such as after 5m; at most 366d. Subscribers"
+              + " receive it at once.")
+  Duration deliverAfter = Duration.ZERO;
+
   @Override
   public Integer call() throws InterruptedException, IOException {
     if ((body == null) == (file == null)) {
       throw Failure.usage("give either BODY or --file");
     }
     if ("-".equals(body)) {
+      if (expectedLastId != null) {
+        throw Failure.usage("--expected-last-id is for one message; give BODY or --file, not -");
+      }
       try (Publisher publisher = parent.servers().patient().publisher()) {
         return new LinePublisher(parent, template(), key).run(publisher);
       }
@@ -88,7 +106,13 @@ final class PublishCommand implements Callable<Integer> {
 
   private PublishRequest.Builder template() {
     PublishRequest.Builder template =
-        PublishRequest.newBuilder().setSubject(subject).putAllHeaders(headers);
+        PublishRequest.newBuilder()
+            .setSubject(subject)
+            .putAllHeaders(headers)
+            .setDeliverAfterMillis(deliverAfter.toMillis());
+    if (expectedLastId != null) {
+      template.setExpectedLastId(expectedLastId);
+    }
     if (expires != null) {
       long seconds = expires.plusMillis(999).toSeconds(); // rounded up
       if (seconds < 1 || seconds > Integer.MAX_VALUE) {

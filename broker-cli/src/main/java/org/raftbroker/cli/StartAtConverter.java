@@ -1,12 +1,13 @@
 package org.raftbroker.cli;
 
+import com.google.protobuf.ByteString;
 import java.time.DateTimeException;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
+import java.util.Base64;
 import org.raftbroker.client.StartAt;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
@@ -15,6 +16,17 @@ import picocli.CommandLine.TypeConversionException;
 final class StartAtConverter implements ITypeConverter<StartAt> {
   /** Numbers from here on are times. In milliseconds, this is September 2001. */
   private static final long FIRST_TIME_MILLIS = 1_000_000_000_000L;
+
+  static final String TIMES =
+      "a time (2026-01-31T12:00:00Z, 2026-01-31, @1769860800000) or a time ago (10m)";
+
+  private static final String POSITION = "position:";
+
+  /** Returns a position as {@link #convert} accepts it. */
+  static String text(ByteString position) {
+    return POSITION
+        + Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray());
+  }
 
   @Override
   public StartAt convert(String text) {
@@ -28,8 +40,9 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
       if (text.startsWith("id:")) {
         return StartAt.id(Long.parseLong(text.substring(3)));
       }
-      if (text.startsWith("@")) {
-        return StartAt.time(Instant.ofEpochMilli(Long.parseLong(text.substring(1))));
+      if (text.startsWith(POSITION)) {
+        String encoded = text.substring(POSITION.length());
+        return StartAt.position(ByteString.copyFrom(Base64.getUrlDecoder().decode(encoded)));
       }
       if (text.matches("-?[0-9]+")) {
         long number = Long.parseLong(text);
@@ -37,21 +50,22 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
             ? StartAt.id(number)
             : StartAt.time(Instant.ofEpochMilli(number));
       }
-      if (text.matches("[0-9]+(ms|s|m|h|d)")) {
-        Duration ago = new DurationConverter().convert(text);
-        return StartAt.time(Instant.now().minus(ago));
-      }
       return StartAt.time(time(text));
-    } catch (NumberFormatException | DateTimeException e) {
+    } catch (IllegalArgumentException | DateTimeException e) {
       throw new TypeConversionException(
-          "'"
-              + text
-              + "' is none of: new, earliest, an id (42 or id:42), a time"
-              + " (2026-01-31T12:00:00Z, 2026-01-31, @1769860800000) or a time ago (10m)");
+          "'%s' is none of: new, earliest, an id (42 or id:42), a position as --output json prints it, %s"
+              .formatted(text, TIMES));
     }
   }
 
-  private static Instant time(String text) {
+  /** Parses one of {@link #TIMES}. */
+  static Instant time(String text) {
+    if (text.startsWith("@")) {
+      return Instant.ofEpochMilli(Long.parseLong(text.substring(1)));
+    }
+    if (text.matches("[0-9]+(ms|s|m|h|d)")) {
+      return Instant.now().minus(new DurationConverter().convert(text));
+    }
     if (!text.contains("T")) {
       return LocalDate.parse(text).atStartOfDay(ZoneId.systemDefault()).toInstant();
     }

@@ -1,7 +1,10 @@
 package org.raftbroker.cli;
 
 import java.time.Duration;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
@@ -18,13 +21,18 @@ import picocli.CommandLine.ParentCommand;
     name = "subscribe",
     description = {
       "Prints the messages of a subject, in order.",
-      "Runs until --count or Ctrl-C. If the node fails, it resumes at the next --server from the id"
-          + " after the last one."
+      "With a pattern, it prints all matching subjects, each in order. In text, a line then begins"
+          + " with the subject and a tab, except with --raw.",
+      "Runs until --count or Ctrl-C. If the node fails, it resumes at the next --server after the"
+          + " last message."
     })
 final class SubscribeCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
 
-  @Parameters(paramLabel = "SUBJECT", description = "The subject to subscribe to.")
+  @Parameters(
+      paramLabel = "SUBJECT",
+      description =
+          "A subject, or a pattern: * is one token, > the rest. Quote it for the shell: 'orders.>'.")
   String subject;
 
   @Option(
@@ -34,7 +42,7 @@ final class SubscribeCommand implements Callable<Integer> {
       converter = StartAtConverter.class,
       description =
           "new; earliest; an id (42, id:42); a time (2026-01-31T12:00:00Z, 2026-01-31,"
-              + " milliseconds since 1970 as @1769860800000); a time ago (10m). Default: new.")
+              + " milliseconds since 1970 as @1769860800000); a time ago (10m). A pattern has no ids: it resumes after a position, as --output json prints it. Default: new.")
   StartAt from;
 
   @Option(
@@ -77,6 +85,7 @@ final class SubscribeCommand implements Callable<Integer> {
       throw Failure.usage("--count " + count + ", at least 1 is needed");
     }
     Terminal terminal = parent.terminal;
+    boolean withSubjects = isPattern() && !raw;
     SubscriptionOptions options =
         SubscriptionOptions.of(subject)
             .startingAt(from)
@@ -94,24 +103,31 @@ final class SubscribeCommand implements Callable<Integer> {
         }
         MessageResponse frame = subscription.next();
         if (frame.hasProgress()) {
-          showProgress(frame.getProgress().getHeadId());
+          showProgress(frame);
         } else {
-          parent.print(frame, raw, withIds);
+          parent.print(frame, raw, withSubjects, withIds);
           printed++;
         }
       }
       return ExitCode.OK;
-    } catch (BrokerClientException e) {
-      throw Failure.of(e);
     }
   }
 
-  private void showProgress(long headId) {
+  private boolean isPattern() {
+    return Stream.of(subject.split("\\.", -1)).anyMatch(Set.of("*", ">")::contains);
+  }
+
+  private void showProgress(MessageResponse frame) {
     if (!progress) {
       return;
     }
+    long headId = frame.getProgress().getHeadId();
     if (parent.json()) {
-      parent.terminal.line(Json.line(Json.object("progress", Json.object("headId", headId))));
+      Map<String, Object> json = Json.object("progress", Json.object("headId", headId));
+      parent.terminal.line(Json.line(Json.withPosition(json, frame)));
+    } else if (isPattern()) {
+      parent.terminal.note(
+          "progress: resume with --from " + StartAtConverter.text(frame.getPosition()));
     } else {
       // The text output only has bodies.
       parent.terminal.note("progress: everything up to id " + headId + " was delivered");
@@ -137,6 +153,9 @@ final class SubscribeCommand implements Callable<Integer> {
     private String position(long fromId) {
       if (fromId > 0) {
         return "from id " + fromId;
+      }
+      if (isPattern()) {
+        return "from its position";
       }
       return from.equals(StartAt.newMessages())
           ? "from new messages on; the break came before the first message or progress, so messages"

@@ -64,8 +64,8 @@ final class TenantsCommand extends PolicyCommand {
 
   @Command(description = "Lists the tenants and their quotas; 0 means no limit.")
   void list() throws InterruptedException {
-    print(
-        policy().getTenantsList(),
+    parent.print(
+        policy().getTenantsList().stream(),
         "NAME,PATTERNS,MESSAGES/S,BYTES/S,STORED BYTES,SUBJECTS,SUBSCRIPTIONS",
         each ->
             List.of(

@@ -38,6 +38,14 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, boolean intera
     out.write('\n');
   }
 
+  /** Writes the bytes of a body, and a line end unless it is {@code raw}. */
+  void body(ByteString body, boolean raw) {
+    out.writeBytes(body.toByteArray());
+    if (!raw) {
+      out.write('\n');
+    }
+  }
+
   /** Prints a note for people on standard error. */
   void note(String line) {
     err.print(line + "\n");

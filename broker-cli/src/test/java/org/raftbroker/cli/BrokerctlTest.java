@@ -20,6 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.proto.MessageResponse;
@@ -309,7 +310,7 @@ class BrokerctlTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"yesterday", "2026-13-01", "12.5", "", "@x", "10 m"})
+  @ValueSource(strings = {"yesterday", "2026-13-01", "12.5", "", "@x", "10 m", "position:?"})
   void subscribeRefusesAStartThatIsNone(String from) {
     Ctl run = ctl("subscribe", "orders", "--from", from);
 
@@ -464,6 +465,7 @@ class BrokerctlTest {
         List.of(),
         List.of("publish"),
         List.of("subscribe"),
+        List.of("consume"),
         List.of("fetch"),
         List.of("broadcast"),
         List.of("incidx"),
@@ -474,6 +476,20 @@ class BrokerctlTest {
         List.of("subjects", "update"),
         List.of("subjects", "purge"),
         List.of("subjects", "delete"),
+        List.of("groups"),
+        List.of("groups", "create"),
+        List.of("groups", "list"),
+        List.of("groups", "describe"),
+        List.of("groups", "update"),
+        List.of("groups", "pause"),
+        List.of("groups", "resume"),
+        List.of("groups", "seek"),
+        List.of("groups", "delete"),
+        List.of("dead-letters"),
+        List.of("dead-letters", "list"),
+        List.of("dead-letters", "read"),
+        List.of("dead-letters", "resend"),
+        List.of("dead-letters", "drop"),
         List.of("cluster"),
         List.of("cluster", "transfer"),
         List.of("cluster", "drain"),
@@ -516,6 +532,31 @@ class BrokerctlTest {
     assertThat(ctl("cluster", "--output", "xml").err()).contains("'xml' is not text or json");
     assertThat(ctl("subscribe", "orders", "--count", "0").err()).contains("at least 1");
     assertThat(ctl("subjects", "list", "--limit", "0").err()).contains("at least 1");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          groups create g                            | Missing required option
+          groups create g --subjects a --from 42     | is none of: earliest, now, a time
+          groups update g                            | nothing to change
+          groups seek g --subject a                  | either --to, or both --subject and --id
+          groups seek g --to now --subject a --id 1  | either --to, or both --subject and --id
+          groups delete g                            | add --yes
+          dead-letters resend g                      | either SUBJECT and ID, or --all
+          dead-letters resend g a                    | either SUBJECT and ID, or --all
+          dead-letters drop g a 1 --all --yes        | either SUBJECT and ID, or --all
+          dead-letters drop g a 1                    | add --yes
+          consume g --count 0                        | at least 1
+          publish a - --expected-last-id 0           | is for one message
+          """)
+  void wrongUsageOfGroupsNamesTheFix(String words, String fix) {
+    Ctl run = ctl(words.split(" ", -1));
+
+    assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
+    assertThat(run.err()).contains(fix);
   }
 
   @Test

@@ -1,0 +1,72 @@
+package org.raftbroker.cli;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.admin.GroupSettings;
+import picocli.CommandLine.Option;
+
+/** The settings of a group that can be changed, as options. */
+final class GroupOptions {
+  @Option(
+      names = "--run",
+      paramLabel = "N",
+      description =
+          "Most messages of a subject that a worker receives at once: 1 to 1000. Longer runs make"
+              + " a single subject faster. In a new group: 1.")
+  @Nullable Integer run;
+
+  @Option(
+      names = "--lease",
+      paramLabel = "DURATION",
+      description = "How long a worker may take for a message: 100ms to 24h. In a new group: 30s.")
+  @Nullable Duration lease;
+
+  @Option(
+      names = "--max-attempts",
+      paramLabel = "N",
+      description = "After N failed attempts, a message becomes a dead letter. In a new group: 10.")
+  @Nullable Integer maxAttempts;
+
+  @Option(
+      names = "--retry-min",
+      paramLabel = "DURATION",
+      description =
+          "The delay after the first failure; it doubles with each further one. In a new group: 1s.")
+  @Nullable Duration retryMin;
+
+  @Option(
+      names = "--retry-max",
+      paramLabel = "DURATION",
+      description = "The longest delay after a failure: at most 24h. In a new group: 10m.")
+  @Nullable Duration retryMax;
+
+  @Option(
+      names = "--stop-when-parked",
+      description =
+          "A dead letter stops its subject until it is resent or dropped. Turn it off with"
+              + " --stop-when-parked=false.")
+  @Nullable Boolean stopWhenParked;
+
+  GroupSettings.Builder settings() {
+    GroupSettings.Builder settings = GroupSettings.newBuilder();
+    if (run != null) {
+      settings.setRun(run);
+    }
+    if (lease != null) {
+      settings.setLeaseMillis(lease.toMillis());
+    }
+    if (maxAttempts != null) {
+      settings.setMaxAttempts(maxAttempts);
+    }
+    if (retryMin != null) {
+      settings.setRetryMinMillis(retryMin.toMillis());
+    }
+    if (retryMax != null) {
+      settings.setRetryMaxMillis(retryMax.toMillis());
+    }
+    if (stopWhenParked != null) {
+      settings.setStopWhenParked(stopWhenParked);
+    }
+    return settings;
+  }
+}

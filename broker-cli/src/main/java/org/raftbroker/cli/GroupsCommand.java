@@ -1,0 +1,174 @@
+package org.raftbroker.cli;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.client.Groups;
+import org.raftbroker.proto.admin.GroupDescription;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** Manages groups, with a subcommand for each change. */
+@Command(
+    name = "groups",
+    description = "Creates and manages groups: queues of messages that workers share.")
+final class GroupsCommand {
+  @ParentCommand Brokerctl parent;
+
+  static final class Named {
+    @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
+    String name;
+  }
+
+  @Command(
+      description = {
+        "Creates a group and prints its description.",
+        "Also succeeds if the group exists with the same settings; see 'groups update'."
+      })
+  void create(
+      @Mixin Named group,
+      @Option(
+              names = "--subjects",
+              required = true,
+              split = ",",
+              paramLabel = "PATTERN",
+              description =
+                  "1 to 16 subjects or patterns: * is one token, > the rest. Quote them for the"
+                      + " shell: 'orders.>'. Cannot be changed.")
+          List<String> subjects,
+      @Option(
+              names = "--from",
+              paramLabel = "START",
+              defaultValue = "earliest",
+              converter = GroupStartConverter.class,
+              description = "One of: " + GroupStartConverter.FORMS + ". Default: earliest.")
+          GroupStart from,
+      @Option(
+              names = "--unordered",
+              description =
+                  "Many workers may hold messages of one subject, in any order. Cannot be changed.")
+          boolean unordered,
+      @Option(
+              names = "--fair-tokens",
+              paramLabel = "N",
+              description =
+                  "Subjects with the same first N tokens take their turns together: with 2, each"
+                      + " jobs.TENANT gets the same share. Cannot be changed. Default: 0, each"
+                      + " subject takes its own turn.")
+          int fairTokens,
+      @Option(names = "--paused", description = "Deliver nothing until 'groups resume'.")
+          boolean paused,
+      @Mixin GroupOptions options)
+      throws InterruptedException {
+    GroupSettings.Builder settings =
+        options
+            .settings()
+            .addAllSubjects(subjects)
+            .setUnordered(unordered)
+            .setFairTokens(fairTokens)
+            .setPaused(paused);
+    print(parent.servers().patient().groups().create(group.name, settings.build(), from));
+  }
+
+  @Command(description = "Lists groups by name, with their backlogs as last counted.")
+  void list() {
+    parent.print(groups().list(), GroupReport.TITLES, GroupReport::row, Json::fields);
+  }
+
+  @Command(description = "Counts a group's backlog, and prints its state and settings.")
+  void describe(@Mixin Named group) throws InterruptedException {
+    print(groups().describe(group.name));
+  }
+
+  @Command(
+      description = {
+        "Changes settings of a group and prints its description.",
+        "Settings that are not given do not change."
+      })
+  void update(@Mixin Named group, @Mixin GroupOptions options) throws InterruptedException {
+    if (options.settings().build().equals(GroupSettings.getDefaultInstance())) {
+      throw Failure.usage("nothing to change; give at least one setting, such as --lease 2m");
+    }
+    change(group, options.settings());
+  }
+
+  @Command(description = "Stops a group's deliveries. Workers can still settle what they hold.")
+  void pause(@Mixin Named group) throws InterruptedException {
+    change(group, GroupSettings.newBuilder().setPaused(true));
+  }
+
+  @Command(description = "Resumes the deliveries of a paused group.")
+  void resume(@Mixin Named group) throws InterruptedException {
+    change(group, GroupSettings.newBuilder().setPaused(false));
+  }
+
+  @Command(
+      description = {
+        "Moves a group, or one of its subjects, backwards or forwards.",
+        "Backwards, settled messages are delivered again; forwards, messages are skipped. Workers"
+            + " lose their leases there. Dead letters stay."
+      })
+  void seek(
+      @Mixin Named group,
+      @Option(
+              names = "--to",
+              paramLabel = "START",
+              converter = GroupStartConverter.class,
+              description = "Move all subjects to one of: " + GroupStartConverter.FORMS + ".")
+          @Nullable GroupStart to,
+      @Option(names = "--subject", paramLabel = "SUBJECT", description = "Move only this subject.")
+          @Nullable String subject,
+      @Option(
+              names = "--id",
+              paramLabel = "ID",
+              description = "The next id of --subject to deliver.")
+          @Nullable Long id)
+      throws InterruptedException {
+    if (to != null && subject == null && id == null) {
+      print(groups().seek(group.name, to));
+    } else if (to == null && subject != null && id != null) {
+      print(groups().seek(group.name, subject, id));
+    } else {
+      throw Failure.usage("give either --to, or both --subject and --id");
+    }
+  }
+
+  @Command(
+      description = {
+        "Removes a group with its dead letters, and ends its workers.",
+        "The subjects keep their messages. Asks for the group's name first."
+      })
+  void delete(@Mixin Named group, @Mixin Confirmation confirmation)
+      throws InterruptedException, IOException {
+    if (confirmation.needed(parent.terminal)) {
+      long parked = Servers.answer(groups().describe(group.name)).getParked();
+      confirmation.ask(
+          parent.terminal,
+          "group",
+          group.name,
+          "this removes %s, its record of settled messages and its %s for good"
+              .formatted(group.name, Quantity.count(parked, "dead letter")));
+    }
+    Servers.answer(groups().delete(group.name));
+    parent.print("deleted " + group.name, Json.object("name", group.name));
+  }
+
+  private void change(Named group, GroupSettings.Builder settings) throws InterruptedException {
+    print(parent.servers().patient().groups().update(group.name, settings.build()));
+  }
+
+  private Groups groups() {
+    return parent.servers().client().groups();
+  }
+
+  private void print(CompletableFuture<GroupDescription> call) throws InterruptedException {
+    GroupDescription group = Servers.answer(call);
+    parent.print(GroupReport.text(group), Json.fields(group));
+  }
+}
