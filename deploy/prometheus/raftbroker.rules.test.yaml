@@ -10,6 +10,7 @@ group_eval_order:
   - raftbroker-nodes
   - raftbroker-shards
   - raftbroker-clients
+  - raftbroker-groups
   - raftbroker-disk-and-archive
   - raftbroker-jvm
 
@@ -856,6 +857,71 @@ tests:
     alert_rule_test:
       - {alertname: RaftBrokerArchiveFails, eval_time: 10m, exp_alerts: []}
       - {alertname: RaftBrokerArchiveFails, eval_time: 30m, exp_alerts: []}
+
+  # --- Groups --------------------------------------------------------------------------------------------------------
+
+  - name: "RaftBrokerGroupStandsStill: one shard has a stuck subject, and changes its leader"
+    interval: 1m
+    input_series:
+      - {series: 'broker_group_oldest_age_seconds{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '0+60x17 stale'}
+      - {series: 'broker_group_paused{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '0x17 stale'}
+      - {series: 'broker_group_oldest_age_seconds{job="raftbroker", instance="n2:1", group="billing", shard="0"}', values: '_x20 1200+60x10'}
+      - {series: 'broker_group_paused{job="raftbroker", instance="n2:1", group="billing", shard="0"}', values: '_x20 0x10'}
+      - {series: 'broker_group_oldest_age_seconds{job="raftbroker", instance="n3:1", group="billing", shard="1"}', values: '1x30'}
+      - {series: 'broker_group_paused{job="raftbroker", instance="n3:1", group="billing", shard="1"}', values: '0x30'}
+    alert_rule_test:
+      - {alertname: RaftBrokerGroupStandsStill, eval_time: 20m, exp_alerts: []}
+      - alertname: RaftBrokerGroupStandsStill
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, group: billing}
+            exp_annotations:
+              summary: "Group billing of raftbroker stands still"
+              description: "Its oldest message has been due for 22m 0s, and the group is not paused."
+              runbook: "docs/operations.md#a-group-stands-still"
+  - name: "RaftBrokerGroupStandsStill: a paused group; a group that is ten minutes behind"
+    interval: 1m
+    input_series:
+      - {series: 'broker_group_oldest_age_seconds{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '0+60x30'}
+      - {series: 'broker_group_paused{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '1x30'}
+      - {series: 'broker_group_oldest_age_seconds{job="raftbroker", instance="n1:1", group="mail", shard="0"}', values: '600x30'}
+      - {series: 'broker_group_paused{job="raftbroker", instance="n1:1", group="mail", shard="0"}', values: '0x30'}
+    alert_rule_test:
+      - {alertname: RaftBrokerGroupStandsStill, eval_time: 30m, exp_alerts: []}
+
+  - name: "RaftBrokerGroupHasDeadLetters: the first value is a dead letter; a change of leader; it is dropped"
+    interval: 1m
+    input_series:
+      - {series: 'broker_group_parked_messages{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '_x5 1x4 stale'}
+      - {series: 'broker_group_parked_messages{job="raftbroker", instance="n2:1", group="billing", shard="0"}', values: '_x11 1x4 0x10'}
+      - {series: 'broker_group_parked_messages{job="raftbroker", instance="n3:1", group="billing", shard="1"}', values: '0x30'}
+    alert_rule_test:
+      - {alertname: RaftBrokerGroupHasDeadLetters, eval_time: 4m, exp_alerts: []}
+      - alertname: RaftBrokerGroupHasDeadLetters
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, group: billing}
+            exp_annotations:
+              summary: "Group billing of raftbroker has parked messages"
+              description: "Dead letters that wait to be resent or dropped: 1."
+              runbook: "docs/operations.md#a-group-has-dead-letters"
+      - alertname: RaftBrokerGroupHasDeadLetters
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, group: billing}
+            exp_annotations:
+              summary: "Group billing of raftbroker has parked messages"
+              description: "Dead letters that wait to be resent or dropped: 1."
+              runbook: "docs/operations.md#a-group-has-dead-letters"
+      - alertname: RaftBrokerGroupHasDeadLetters
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, group: billing}
+            exp_annotations:
+              summary: "Group billing of raftbroker has parked messages"
+              description: "Dead letters that wait to be resent or dropped: 1."
+              runbook: "docs/operations.md#a-group-has-dead-letters"
+      - {alertname: RaftBrokerGroupHasDeadLetters, eval_time: 20m, exp_alerts: []}
 
   # --- JVM -----------------------------------------------------------------------------------------------------------
 

@@ -339,6 +339,33 @@ groups:
           description: It is {{ $value | humanize }} messages behind the head of its subject, and does not catch up.
           runbook: docs/operations.md#subscriptions-do-not-keep-up
 
+  # Only the leader of a shard reports its groups. max_over_time bridges the gap until a new leader has counted them.
+  - name: raftbroker-groups
+    rules:
+      # The age, not the rate of settled messages: one subject may be stuck while all others flow. With the default settings, a message
+      # that always fails is parked after about 9 minutes.
+      - alert: RaftBrokerGroupStandsStill
+        expr: >-
+          (max by (job, group) (max_over_time(broker_group_oldest_age_seconds[3m])) > 15 * 60)
+          unless (max by (job, group) (max_over_time(broker_group_paused[3m])) == 1)
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Group {{ $labels.group }} of {{ $labels.job }} stands still
+          description: Its oldest message has been due for {{ $value | humanizeDuration }}, and the group is not paused.
+          runbook: docs/operations.md#a-group-stands-still
+      # The number, not its increase: a new series has no increase, and each dead letter needs a decision.
+      - alert: RaftBrokerGroupHasDeadLetters
+        expr: sum by (job, group) (max by (job, group, shard) (max_over_time(broker_group_parked_messages[3m]))) > 0
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Group {{ $labels.group }} of {{ $labels.job }} has parked messages
+          description: "Dead letters that wait to be resent or dropped: {{ $value | humanize }}."
+          runbook: docs/operations.md#a-group-has-dead-letters
+
   - name: raftbroker-disk-and-archive
     rules:
       - alert: RaftBrokerDiskFills

@@ -30,6 +30,8 @@ import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.CreateGroupRequest;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
@@ -71,6 +73,15 @@ class PrometheusTest {
   void rulesAndDashboardsFindWhatTheyAskForAndAlertsFireWhenNodesDie() throws IOException {
     Prometheus.requireOrSkip();
     LocalCluster cluster = own.start(ClusterSpec.DEFAULT, directory);
+    // Without a group, the nodes have no metrics of groups.
+    cluster
+        .client(1)
+        .admin(BOUND)
+        .createGroup(
+            CreateGroupRequest.newBuilder()
+                .setName("watchers")
+                .setSettings(GroupSettings.newBuilder().addSubjects("watched"))
+                .build());
     Path log = TestLogs.directory("PrometheusTest.prometheus.log");
     try (Prometheus prometheus = Prometheus.start(config(cluster), directory, log);
         Inbox<MessageResponse> subscription = subscribe(cluster.client(2))) {
@@ -204,6 +215,7 @@ class PrometheusTest {
         .replace("$__rate_interval", "10s")
         .replace("$job", "raftbroker")
         .replace("$instance", ".*")
+        .replace("$group", ".*")
         .replace("$shard", ".*");
   }
 
