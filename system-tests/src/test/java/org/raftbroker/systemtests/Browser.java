@@ -130,6 +130,11 @@ final class Browser implements AutoCloseable {
     command("POST", "/element/" + element(selector) + "/click", "{}");
   }
 
+  /** Agrees to the open question of {@code confirm()}. */
+  void confirm() {
+    command("POST", "/alert/accept", "{}");
+  }
+
   /** Types into an element, like a user. */
   void type(String selector, String text) {
     command("POST", "/element/" + element(selector) + "/value", "{\"text\": " + quoted(text) + "}");

@@ -24,6 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.Worker;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
@@ -31,6 +33,7 @@ import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishBatchResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
@@ -284,8 +287,49 @@ class ConsoleTest {
     }
   }
 
+  @Test
+  void aGroupIsPausedAndItsDeadLettersAreReadResentAndDropped() throws Exception {
+    cluster.client(1).publish("console.invoices", "<b>first</b>");
+    cluster.client(1).publish("console.invoices", "second");
+    try (BrokerClient client =
+        BrokerClient.connect("127.0.0.1:" + cluster.node(1).place().grpcPort())) {
+      client
+          .groups()
+          .create("billing", GroupSettings.newBuilder().addSubjects("console.invoices").build())
+          .join();
+      try (Worker worker =
+          client.consume("billing", delivery -> delivery.park("the customer is unknown"))) {
+        await("both are parked", () -> client.groups().deadLetters("billing").count() == 2);
+        worker.drain();
+      }
+    }
+
+    open(1, "/groups");
+    await("it is listed", () -> rows("Groups", 6).equals(List.of("2")));
+    screenshot("groups");
+    browser.click("td a");
+    await("its dead letters", () -> rows("Dead letters", 2).equals(List.of("1", "2")));
+    browser.click("[title='Read message 1 of console.invoices']");
+    await("one is read", () -> browser.text("#letter pre").equals("<b>first</b>"));
+    screenshot("group");
+    browser.screen(360, 740, true);
+    browser.script("document.querySelector('.letters').scrollIntoView()");
+    assertFitsAPhoneAndIsLegible("phone-group");
+    browser.screen(1280, 900, false);
+
+    browser.click("[title='Resend message 1 of console.invoices']");
+    await("it is resent", () -> browser.text(".result").endsWith("as id 3"));
+    browser.click("[title='Drop message 2 of console.invoices']");
+    browser.confirm();
+    await("none is left", () -> text().contains("No dead letters"));
+    browser.click("#pause");
+    await("it is paused", () -> browser.text("#pause").equals("Resume"));
+    browser.click("#pause");
+    await("it is resumed", () -> browser.text(".facts dd").equals("active"));
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"/", "/subjects", "/subject/orders.001", "/subscriptions"})
+  @ValueSource(strings = {"/", "/subjects", "/subject/orders.001", "/subscriptions", "/groups"})
   void aPhoneShowsAllOfItAndEverybodyCanReadIt(String page) {
     browser.screen(360, 740, true);
     for (String scheme : List.of("light", "dark")) {
@@ -293,12 +337,16 @@ class ConsoleTest {
       open(1, page);
       await(
           "the page is there", () -> !text().isEmpty() && browser.text("#where").contains("ready"));
-      int width = browser.script("return document.documentElement.scrollWidth").number();
-      assertThat(width).as("width of %s", page).isLessThanOrEqualTo(360);
-      assertThat(Legibility.unreadable(browser)).as("%s in %s", page, scheme).isEmpty();
-      assertThat(Legibility.nameless(browser)).as("%s in %s", page, scheme).isEmpty();
-      screenshot("phone-" + scheme + page.replace('/', '-'));
+      assertFitsAPhoneAndIsLegible("phone-" + scheme + page.replace('/', '-'));
     }
+  }
+
+  private static void assertFitsAPhoneAndIsLegible(String name) {
+    int width = browser.script("return document.documentElement.scrollWidth").number();
+    assertThat(width).as("width of %s", name).isLessThanOrEqualTo(360);
+    assertThat(Legibility.unreadable(browser)).as(name).isEmpty();
+    assertThat(Legibility.nameless(browser)).as(name).isEmpty();
+    screenshot(name);
   }
 
   @Test

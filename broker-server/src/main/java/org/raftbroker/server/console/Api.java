@@ -19,19 +19,26 @@ import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.CheckAccessRequest;
 import org.raftbroker.proto.admin.CheckAccessResponse;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.DeadLetterRequest;
 import org.raftbroker.proto.admin.DescribeClusterRequest;
+import org.raftbroker.proto.admin.DescribeGroupRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.ListDeadLettersRequest;
+import org.raftbroker.proto.admin.ListGroupsRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.server.http.Exchange;
 
 /**
- * The JSON API of the console's page. Requests become gRPC calls. It can read and publish, but
- * neither change the cluster nor delete anything. Calls wait for the node, so only the console's
- * threads may use it.
+ * The JSON API of the console's page. Requests become gRPC calls. It can read, publish, pause
+ * groups, and resend and drop dead letters. It changes nothing else. Calls wait for the node, so
+ * only the console's threads may use it.
  */
 record Api(OwnNode node, OtherNodes others) {
   /** Short, so that a node that hangs does not delay the page's next update. */
@@ -50,8 +57,12 @@ record Api(OwnNode node, OtherNodes others) {
         case "subjects" -> subjects(request);
         case "subject" -> subject(request);
         case "message" -> message(request);
-        case "publish" ->
-            throw new Refusal(405, "METHOD_NOT_ALLOWED", "publishing is done with POST");
+        case "groups" -> groups(request);
+        case "group" -> group(request);
+        case "dead-letters" -> deadLetters(request);
+        case "dead-letter" -> deadLetter(request);
+        case "publish", "pause", "resume", "resend", "drop" ->
+            throw new Refusal(405, "METHOD_NOT_ALLOWED", "/api/" + name + " needs POST");
         default -> throw unknown(name);
       };
     } catch (StatusRuntimeException e) {
@@ -61,15 +72,32 @@ record Api(OwnNode node, OtherNodes others) {
 
   /** Executes a request that changes something, and returns the answer as JSON. */
   String post(String name, String body) throws Refusal {
-    if (!name.equals("publish")) {
-      throw unknown(name);
-    }
-    PublishRequest request = Json.read(body, PublishRequest.newBuilder()).build();
     try {
-      return Json.write(node.publisher().publish(request));
+      return switch (name) {
+        case "publish" ->
+            Json.write(
+                node.publisher().publish(Json.read(body, PublishRequest.newBuilder()).build()));
+        case "pause" -> setPaused(body, true);
+        case "resume" -> setPaused(body, false);
+        case "resend" -> Json.write(node.adminForChange().resendDeadLetter(letterIn(body)));
+        case "drop" -> Json.write(node.adminForChange().dropDeadLetter(letterIn(body)));
+        default -> throw unknown(name);
+      };
     } catch (StatusRuntimeException e) {
       throw OwnNode.refusal(e);
     }
+  }
+
+  private String setPaused(String body, boolean paused) throws Refusal {
+    UpdateGroupRequest.Builder request =
+        UpdateGroupRequest.newBuilder()
+            .setName(Json.read(body, DescribeGroupRequest.newBuilder()).getName())
+            .setSettings(GroupSettings.newBuilder().setPaused(paused));
+    return Json.write(node.adminForChange().updateGroup(request.build()));
+  }
+
+  private static DeadLetterRequest letterIn(String body) throws Refusal {
+    return Json.read(body, DeadLetterRequest.newBuilder()).build();
   }
 
   private static Refusal unknown(String name) {
@@ -122,7 +150,9 @@ record Api(OwnNode node, OtherNodes others) {
   /** Returns who the person is, and which actions are allowed on some subjects. */
   private String may(Exchange request) {
     Map<String, Object> answer = new TreeMap<>();
-    for (Action action : List.of(Action.MONITOR, Action.PUBLISH, Action.SUBSCRIBE, Action.FETCH)) {
+    for (Action action :
+        List.of(
+            Action.MONITOR, Action.PUBLISH, Action.SUBSCRIBE, Action.FETCH, Action.ADMINISTER)) {
       CheckAccessResponse checked =
           node.admin()
               .checkAccess(
@@ -164,6 +194,52 @@ record Api(OwnNode node, OtherNodes others) {
                     .setSubject(request.parameter("subject"))
                     .setId(number(request, "id", 0))
                     .build()));
+  }
+
+  private String groups(Exchange request) throws Refusal {
+    return Json.write(
+        node.admin()
+            .listGroups(
+                ListGroupsRequest.newBuilder()
+                    .setPageSize(count(request, "pageSize"))
+                    .setPageToken(request.parameter("pageToken"))
+                    .build()));
+  }
+
+  private String group(Exchange request) {
+    var question = DescribeGroupRequest.newBuilder().setName(request.parameter("name")).build();
+    return Json.write(node.admin().describeGroup(question));
+  }
+
+  private String deadLetters(Exchange request) throws Refusal {
+    return Json.write(
+        node.admin()
+            .listDeadLetters(
+                ListDeadLettersRequest.newBuilder()
+                    .setGroup(request.parameter("group"))
+                    .setPageSize(count(request, "pageSize"))
+                    .setPageToken(request.parameter("pageToken"))
+                    .build()));
+  }
+
+  /** Returns the message of a dead letter, in the form of a fetched one. */
+  private String deadLetter(Exchange request) throws Refusal {
+    DeadLetter letter =
+        node.admin()
+            .readDeadLetter(
+                DeadLetterRequest.newBuilder()
+                    .setGroup(request.parameter("group"))
+                    .setSubject(request.parameter("subject"))
+                    .setId(number(request, "id", 0))
+                    .build());
+    return shown(
+        MessageResponse.newBuilder()
+            .setSubject(letter.getSubject())
+            .setId(letter.getId())
+            .setPublishedAtMillis(letter.getPublishedAtMillis())
+            .putAllHeaders(letter.getHeadersMap())
+            .setBody(letter.getBody())
+            .build());
   }
 
   /** Returns any 32-bit number: the node itself decides which values are valid. */

@@ -32,8 +32,8 @@ public final class OwnNode implements AutoCloseable {
   /** Shorter than the page waits. A read either succeeds quickly or not at all. */
   private static final Duration READ_PATIENCE = Duration.ofMillis(2500);
 
-  /** Longer than a publish waits for a majority, so that the page gets the node's reason. */
-  private static final Duration PUBLISH_PATIENCE = Duration.ofSeconds(15);
+  /** Longer than a change waits for a majority, so that the page gets the node's reason. */
+  private static final Duration CHANGE_PATIENCE = Duration.ofSeconds(15);
 
   private static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
@@ -89,13 +89,17 @@ public final class OwnNode implements AutoCloseable {
   BrokerGrpc.BrokerBlockingStub publisher() {
     return BrokerGrpc.newBlockingStub(channel)
         .withCallCredentials(person())
-        .withDeadlineAfter(PUBLISH_PATIENCE);
+        .withDeadlineAfter(CHANGE_PATIENCE);
   }
 
   AdminGrpc.AdminBlockingStub admin() {
     return AdminGrpc.newBlockingStub(channel)
         .withCallCredentials(person())
         .withDeadlineAfter(READ_PATIENCE);
+  }
+
+  AdminGrpc.AdminBlockingStub adminForChange() {
+    return admin().withDeadlineAfter(CHANGE_PATIENCE);
   }
 
   /** Starts a subscription that is read message by message and ends after {@code lifetime}. */

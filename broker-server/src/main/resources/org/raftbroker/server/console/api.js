@@ -4,8 +4,8 @@ import {currentToken, replaceToken} from "./login.js";
 
 const BASE = new URL("../api/", new URL(".", document.baseURI));
 const TIMEOUT_MILLIS = 3000;
-// Longer, because a publish may wait for a majority, and its refusal contains the reason.
-const PUBLISH_TIMEOUT_MILLIS = 20000;
+// Longer, because a change may wait for a majority, and its refusal contains the reason.
+const CHANGE_TIMEOUT_MILLIS = 20000;
 
 /** A failed request: a refusal, or no answer (reason UNREACHABLE). The message is for people. */
 export class ApiError extends Error {
@@ -60,12 +60,12 @@ export async function get(name, parameters = {}) {
   }
 }
 
-export async function publish(request) {
-  const response = await send("publish", {}, {
+export async function post(name, request) {
+  const response = await send(name, {}, {
     method: "POST",
     headers: {"Content-Type": "application/json"},
     body: JSON.stringify(request),
-    timeout: PUBLISH_TIMEOUT_MILLIS,
+    timeout: CHANGE_TIMEOUT_MILLIS,
   });
   return response.json();
 }

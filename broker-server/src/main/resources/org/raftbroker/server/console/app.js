@@ -3,6 +3,8 @@
 import {get} from "./api.js";
 import {el, setText, show} from "./dom.js";
 import {clock, span} from "./format.js";
+import {Group} from "./group.js";
+import {Groups} from "./groups.js";
 import {History} from "./history.js";
 import {currentToken, logOut} from "./login.js";
 import {answersOf, consoleOf, stateOf} from "./members.js";
@@ -14,6 +16,7 @@ import {Subscriptions} from "./subscriptions.js";
 const PERIOD_MILLIS = 1000;
 const KEPT_EVENTS = 50;
 const GONE = new Set(["failed", "stopped", "left"]);
+const WITHOUT_MONITORING = /^#\/(subject|group)/;
 const THEMES = ["auto", "light", "dark"];
 
 const byId = (id) => document.getElementById(id);
@@ -112,13 +115,15 @@ function showFrame() {
 // --- Pages
 
 function route() {
-  const hash = mayMonitor || location.hash.startsWith("#/subject") ? location.hash.slice(1) || "/" : "/subjects";
+  const hash = mayMonitor || WITHOUT_MONITORING.test(location.hash) ? location.hash.slice(1) || "/" : "/subjects";
   const [path, query = ""] = hash.split("?");
   const parameters = new URLSearchParams(query);
   page?.close?.();
   if (path === "/subjects") page = new Subjects(parameters);
   else if (path.startsWith("/subject/")) page = new Subject(decoded(path.slice("/subject/".length)));
   else if (path === "/subscriptions") page = new Subscriptions();
+  else if (path === "/groups") page = new Groups();
+  else if (path.startsWith("/group/")) page = new Group(decoded(path.slice("/group/".length)));
   else page = new Overview();
   main.replaceChildren(page.element);
   for (const link of byId("pages").children) {
@@ -185,6 +190,7 @@ document.addEventListener("keydown", (event) => {
   else if (event.key === "1") location.hash = "#/";
   else if (event.key === "2") location.hash = "#/subjects";
   else if (event.key === "3") location.hash = "#/subscriptions";
+  else if (event.key === "4") location.hash = "#/groups";
   else if (event.key === "t") nextTheme();
   else if (event.key === "/" && !(page instanceof Subjects)) location.hash = "#/subjects";
   else if (!page?.key?.(event.key)) return;
@@ -193,7 +199,7 @@ document.addEventListener("keydown", (event) => {
 
 // --- The start
 
-/** Finds out who the user is. Without the permission to monitor, only the pages of subjects are shown. */
+/** Finds out who the user is. Without the permission to monitor, only the pages of subjects and groups are shown. */
 async function start() {
   let may;
   try {
@@ -204,7 +210,7 @@ async function start() {
     return;
   }
   mayMonitor = may.monitor;
-  for (const link of byId("pages").children) show(link, mayMonitor || link.hash === "#/subjects");
+  for (const link of byId("pages").children) show(link, mayMonitor || WITHOUT_MONITORING.test(link.hash));
   byId("log-out").title = `Logged in as ${may.principal}`;
   show(byId("log-out"), await currentToken() !== null);
   route();

@@ -17,13 +17,21 @@ export function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
+/** Fills a list of definitions with [name, value] pairs, only if they have changed. */
+export function setFacts(list, facts) {
+  const signature = JSON.stringify(facts);
+  if (list.signature === signature) return;
+  list.signature = signature;
+  list.replaceChildren(...facts.map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value))));
+}
+
 export function show(element, shown) {
   element.hidden = !shown;
 }
 
 /**
  * A table that keeps the elements of its rows when their values change, so that focus, selection and hover survive each update.
- * A column: {name, cell, number}; cell(row) returns a text, or {text, kind, href, title, key}, or a list of these.
+ * A column: {name, cell, number}; cell(row) returns a text, or {text, kind, href, title, action}, or a list of these. An action makes a button.
  */
 export class LiveTable {
   constructor(caption, columns, key, empty) {
@@ -78,5 +86,6 @@ function fill(cell, content) {
 function part(content) {
   if (typeof content === "string") return el("span", {}, content);
   const attributes = {class: content.kind, title: content.title};
+  if (content.action) return el("button", {...attributes, type: "button", onclick: content.action}, content.text);
   return content.href ? el("a", {...attributes, href: content.href}, content.text) : el("span", attributes, content.text);
 }

@@ -56,8 +56,9 @@ export function parseSeconds(text) {
 
 /** Formats a setting exactly, as it is entered: 90s, 12h. */
 export function duration(seconds) {
-  const [unit, millis] = Object.entries(UNIT_MILLIS).find(([, size]) => (seconds * 1000) % size === 0);
-  return `${seconds * 1000 / millis}${unit}`;
+  const millis = Math.round(seconds * 1000);
+  const [unit, size] = Object.entries(UNIT_MILLIS).find(([, each]) => millis % each === 0);
+  return `${millis / size}${unit}`;
 }
 
 export function clock(millis) {

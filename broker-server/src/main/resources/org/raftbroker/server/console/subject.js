@@ -1,7 +1,7 @@
 // One subject: its state and settings, and forms to publish, fetch and watch.
 
-import {get, publish} from "./api.js";
-import {el, setText, show} from "./dom.js";
+import {get, post} from "./api.js";
+import {el, setFacts, setText, show} from "./dom.js";
 import {bytes, count, duration, moment, parseSeconds, plural, toBase64} from "./format.js";
 import {messageRow, Watch} from "./watch.js";
 
@@ -57,7 +57,7 @@ export class Subject {
       settings.maxBytes !== "0" ? `the newest ${bytes(settings.maxBytes)}` : null,
       settings.maxAgeSeconds ? `for ${duration(settings.maxAgeSeconds)}` : null,
     ].filter((limit) => limit);
-    const facts = [
+    setFacts(this.facts, [
       ["Messages", count(subject.messages)],
       ["First id", subject.messages === "0" ? "–" : count(subject.firstId)],
       ["Last id", count(subject.lastId)],
@@ -68,11 +68,7 @@ export class Subject {
       ["Largest body", settings.maxBodyBytes ? bytes(settings.maxBodyBytes) : "the nodes' limit"],
       ["Shard", String(subject.shard)],
       ["Created", moment(subject.createdAtMillis)],
-    ];
-    const signature = JSON.stringify(facts);
-    if (this.signature === signature) return;
-    this.signature = signature;
-    this.facts.replaceChildren(...facts.map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value))));
+    ]);
   }
 
   // --- Publish
@@ -126,7 +122,7 @@ export class Subject {
     this.publishButton.disabled = true;
     this.result("", "…");
     try {
-      const {id} = await publish(request);
+      const {id} = await post("publish", request);
       this.changed();
       this.result("good", `published as id ${count(id)}`);
       this.fetchId.value = id;

@@ -250,6 +250,7 @@ final class ConsoleTest {
     "/api/subscriptions?limit=-1,               400, COUNT_INVALID",
     "/api/nothing,                              404, NOT_FOUND",
     "/api/,                                     404, NOT_FOUND",
+    "/api/drop?group=g&subject=orders&id=1,     405, METHOD_NOT_ALLOWED",
     "/api/publish,                              405, METHOD_NOT_ALLOWED"
   })
   void whatCannotBeAnsweredIsRefusedWithAReason(String path, int status, String reason)
@@ -287,7 +288,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void onlyReadingAndPublishingAreAnswered() throws Exception {
+  void otherMethodsAndPathsAreRefused() throws Exception {
     HttpResponse<String> deleted = send(request("/api/overview").DELETE().build());
     HttpResponse<String> posted =
         send(
