@@ -64,10 +64,10 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
     if (count < 1) {
       throw Failure.usage("--count " + count + ", at least 1 is needed");
     }
-    busyAtNanos = System.nanoTime();
     // The worker's shutdown hook keeps the process alive after Ctrl-C, until it has drained.
     WorkerOptions options = WorkerOptions.of(group).listenedToBy(this);
     try (Worker worker = parent.servers().client().consume(options, this::print)) {
+      busyAtNanos = System.nanoTime();
       started.complete(worker);
       worker.await();
     }
@@ -115,7 +115,7 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
   @Override
   public void status(GroupStatus status) {
     String why = why(status.getIdleBecause());
-    boolean idle = System.nanoTime() - busyAtNanos >= IDLE_AFTER.toNanos();
+    boolean idle = started.isDone() && System.nanoTime() - busyAtNanos >= IDLE_AFTER.toNanos();
     if (idle && !quiet && why != null && !why.equals(lastNote)) {
       lastNote = why;
       parent.terminal.note("waiting: " + why);
