@@ -133,7 +133,9 @@ class BrokerctlGroupsTest {
   }
 
   private List<String> command(String words) {
-    return List.of(("../bin/brokerctl --server " + address + " " + words).split(" ", -1));
+    // On a busy machine, the start of the JVM can use up the default timeout.
+    String line = "../bin/brokerctl --timeout 1m --server " + address + " " + words;
+    return List.of(line.split(" ", -1));
   }
 
   private static void awaitLine(BufferedReader output, String start) {
