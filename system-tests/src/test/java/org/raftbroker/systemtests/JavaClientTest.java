@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -19,11 +20,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.client.Delivery;
 import org.raftbroker.client.Groups;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
@@ -36,6 +39,7 @@ import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
@@ -128,6 +132,48 @@ class JavaClientTest {
           .contains("java");
       groups.delete("java").join();
     }
+  }
+
+  /** A new leader used to give every run the group's lease, however far it had been extended. */
+  @Test
+  void anExtendedLeaseOutlivesAnElection(LocalCluster cluster) throws Exception {
+    cluster.client(1).publish("java.lease", "extended");
+    var subject = DescribeSubjectRequest.newBuilder().setSubject("java.lease").build();
+    int leader =
+        cluster.leaderOf(cluster.client(1).admin(BOUND).describeSubject(subject).getShard());
+    String follower = "127.0.0.1:" + cluster.node(leader % 3 + 1).place().grpcPort();
+    BlockingQueue<Delivery> deliveries = new LinkedBlockingQueue<>();
+    try (BrokerClient client = BrokerClient.connect(follower)) {
+      var settings = GroupSettings.newBuilder().addSubjects("java.lease").setUnordered(true);
+      settings.setLeaseMillis(1000).setMaxAttempts(1);
+      client.groups().create("lease", settings.build()).join();
+      client.consume(
+          WorkerOptions.of("lease").withConcurrency(3),
+          delivery -> {
+            if (delivery.message().getId() == 1) {
+              delivery.extend(BOUND);
+            }
+            deliveries.add(delivery);
+            Awaitility.await().atMost(BOUND).until(delivery::isLost);
+          });
+      Delivery extended =
+          Objects.requireNonNull(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS));
+      letALeaseExpire(client, deliveries);
+
+      cluster.node(leader).kill();
+      letALeaseExpire(client, deliveries);
+
+      assertThat(extended.isLost()).isFalse();
+      client.groups().delete("lease").join();
+    }
+  }
+
+  private static void letALeaseExpire(BrokerClient client, BlockingQueue<Delivery> deliveries)
+      throws InterruptedException {
+    client.publish("java.lease", body("")).join();
+    Delivery delivery =
+        Objects.requireNonNull(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS));
+    Awaitility.await().atMost(BOUND).until(delivery::isLost);
   }
 
   @Test

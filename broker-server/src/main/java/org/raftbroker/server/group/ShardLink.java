@@ -2,10 +2,11 @@ package org.raftbroker.server.group;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
@@ -38,7 +39,12 @@ final class ShardLink {
   private final Relay relay;
   private final int shard;
   private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
-  private final Queue<Settlement> unanswered = new ArrayDeque<>();
+  private final Deque<Settlement> unanswered = new ArrayDeque<>();
+
+  // By token: the extensions that a leader has accepted, and that no settlement has followed.
+  private final Map<Long, Extension> extensions = new HashMap<>();
+
+  private record Extension(Settlement settlement, long acceptedNanos) {}
 
   // Null between two attempts.
   private @Nullable Link link;
@@ -83,8 +89,21 @@ final class ShardLink {
                 .setBorrows(relay.leaders.count() > 1)
                 .build(),
             frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
+    repeatExtensions();
     sendInFrames(List.copyOf(unanswered));
     send(relay.farewell());
+  }
+
+  /** Asks for the rest of each extension again, because only the leader's memory had it. */
+  private void repeatExtensions() {
+    for (Extension extension : extensions.values()) {
+      long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
+      long leftMillis = extension.settlement.getMillis() - usedMillis;
+      if (leftMillis > 0) {
+        unanswered.addFirst(extension.settlement.toBuilder().setMillis(leftMillis).build());
+      }
+    }
+    extensions.clear();
   }
 
   void disconnect() {
@@ -139,8 +158,12 @@ final class ShardLink {
       Settlement answered = unanswered.remove();
       if (answered.getAction() != Settlement.Action.EXTEND) {
         results.add(new Relay.Result(answered.getLease(), verdict));
+        extensions.remove(answered.getLease().getToken());
+      } else if (verdict == Verdict.SETTLED) {
+        extensions.put(answered.getLease().getToken(), new Extension(answered, heardNanos));
       }
     }
+    extensions.keySet().retainAll(leasesByToken.keySet());
     relay.received(this, frame, results);
   }
 
