@@ -113,6 +113,10 @@ final class Agenda {
 
   /** Puts a lane where it belongs after a change: in line, among the waiting, or out of memory. */
   void place(Lane lane, long nowMillis) {
+    place(lane, nowMillis, !lane.mayBeForgotten());
+  }
+
+  private void place(Lane lane, long nowMillis, boolean exceedsLimit) {
     if (lane.isQueued || lane.isBlocked || !has(lane)) {
       return;
     }
@@ -125,7 +129,7 @@ final class Agenda {
       lane.wakeMillis = next.dueMillis();
       waiting.add(lane);
       dropWaiting();
-    } else if (next != null && (!lane.mayBeForgotten() || hasRoomOrSweeps(lane.subject))) {
+    } else if (next != null && (exceedsLimit || hasRoomOrSweeps(lane.subject))) {
       enqueue(lane);
     } else if (lane.mayBeForgotten()) {
       lanes.remove(lane.subject);
@@ -307,13 +311,8 @@ final class Agenda {
           lanes.computeIfAbsent(
               found.subject(), subject -> Lane.of(group, subject, found.cursor()));
       lane.head = Math.max(lane.head, found.state().head().messageId());
-      lane.unfinished++; // a page may exceed the limit: a sweep that dropped its own finds would
-      // never end
-      place(lane, nowMillis);
-      lane.unfinished--;
-      if (!lane.isQueued) {
-        place(lane, nowMillis);
-      }
+      // A page may exceed the limit: a sweep that dropped its own finds would never end.
+      place(lane, nowMillis, true);
     }
     return page.lastName();
   }

@@ -1,11 +1,11 @@
 package org.raftbroker.server.dispatch;
 
-import java.util.concurrent.TimeUnit;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
@@ -30,10 +30,13 @@ final class AttachedWorker {
   /** Most messages that it holds, so that their leases fit into the frame with which it returns. */
   private static final int MAX_MESSAGES = 10_000;
 
-  /** What is unread for longer waits at the worker's node, which has its own limit, and must not delay other workers. */
-private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
+  /**
+   * What is unread for longer waits at the worker's node, which has its own limit, and must not
+   * delay other workers.
+   */
+  private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-private final Attach attach;
+  private final Attach attach;
   private final Consumer<DispatchResponse> link;
 
   /** By token; includes those that have expired, until the worker shows that it is alive. */
@@ -42,7 +45,7 @@ private final Attach attach;
   private final Queue<Verdicts> unanswered = new ArrayDeque<>();
   private DispatchResponse.@Nullable Builder frame;
   private long unreadBytes;
-private long sentNanos;
+  private long sentNanos;
   private int lent;
   private boolean knowsOfWork;
   private boolean draining;
@@ -115,13 +118,17 @@ private long sentNanos;
     to.hold(run);
   }
 
-  /** Returns the bytes of large frames that are on their way, and therefore in the memory of nodes. */
-long transitBytes(long nowNanos) {
-return closed || unreadBytes < Link.CONFIRMED_BYTES || nowNanos - sentNanos > TRANSIT_NANOS ? 0 : unreadBytes;
-}
+  /**
+   * Returns the bytes of large frames that are on their way, and therefore in the memory of nodes.
+   */
+  long transitBytes(long nowNanos) {
+    return closed || unreadBytes < Link.CONFIRMED_BYTES || nowNanos - sentNanos > TRANSIT_NANOS
+        ? 0
+        : unreadBytes;
+  }
 
-void send(HeldRun run, DispatchedRun content, long nowNanos) {
-sentNanos = nowNanos;
+  void send(HeldRun run, DispatchedRun content, long nowNanos) {
+    sentNanos = nowNanos;
     hold(run);
     frame().addRuns(content);
     unreadBytes += content.getSerializedSize();

@@ -37,10 +37,13 @@ final class Census {
   /** After a count, the next one waits this many times as long as it took. */
   private static final int PAUSE_FACTOR = 20;
 
-  /** A count that takes longer is not repeated for each caller: a page that polls would keep a processor busy. */
-private static final long EXPENSIVE_NANOS = TimeUnit.SECONDS.toNanos(1);
+  /**
+   * A count that takes longer is not repeated for each caller: a page that polls would keep a
+   * processor busy.
+   */
+  private static final long EXPENSIVE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-private static final int PAGE = 1_000;
+  private static final int PAGE = 1_000;
 
   private final ReplicatedShard shard;
   private final InstantSource clock;
@@ -52,9 +55,9 @@ private static final int PAGE = 1_000;
   private final Map<String, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
 
   // Until when the last count of a large group must do, by epoch.
-private final Map<Long, Long> restNanos = new ConcurrentHashMap<>();
+  private final Map<Long, Long> restNanos = new ConcurrentHashMap<>();
 
-Census(ReplicatedShard shard, InstantSource clock, ScheduledExecutorService threads) {
+  Census(ReplicatedShard shard, InstantSource clock, ScheduledExecutorService threads) {
     this.shard = shard;
     this.clock = clock;
     this.threads = threads;
@@ -76,9 +79,12 @@ Census(ReplicatedShard shard, InstantSource clock, ScheduledExecutorService thre
     return counted.values();
   }
 
-  /** Completes after a count that began after this call; at once if an expensive one is recent. */ CompletableFuture<Void> recount(Group group) {
-restNanos.values().removeIf(until -> System.nanoTime() - until > 0);
-if (restNanos.containsKey(group.epoch())) { return CompletableFuture.completedFuture(null); }
+  /** Completes after a count that began after this call; at once if an expensive one is recent. */
+  CompletableFuture<Void> recount(Group group) {
+    restNanos.values().removeIf(until -> System.nanoTime() - until > 0);
+    if (restNanos.containsKey(group.epoch())) {
+      return CompletableFuture.completedFuture(null);
+    }
     CompletableFuture<Void> own = new CompletableFuture<>();
     CompletableFuture<Void> shared = wanted.putIfAbsent(group.name(), own);
     if (shared == null) {
@@ -133,7 +139,7 @@ if (restNanos.containsKey(group.epoch())) { return CompletableFuture.completedFu
   }
 
   private void count(Group group) {
-long beginNanos = System.nanoTime();
+    long beginNanos = System.nanoTime();
     long nowMillis = clock.millis();
     GroupCount.Builder count = GroupCount.newBuilder().setCountedAtMillis(nowMillis);
     for (String prefix : group.prefixes()) {
@@ -144,8 +150,10 @@ long beginNanos = System.nanoTime();
       }
     }
     long tookNanos = System.nanoTime() - beginNanos;
-if (tookNanos > EXPENSIVE_NANOS) { restNanos.put(group.epoch(), System.nanoTime() + tookNanos * PAUSE_FACTOR / 4); }
-counted.merge(
+    if (tookNanos > EXPENSIVE_NANOS) {
+      restNanos.put(group.epoch(), System.nanoTime() + tookNanos * PAUSE_FACTOR / 4);
+    }
+    counted.merge(
         group.name(),
         GroupState.newBuilder().setGroup(group.toProto()).setCount(count).build(),
         (other, own) ->

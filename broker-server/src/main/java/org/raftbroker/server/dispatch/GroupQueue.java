@@ -37,10 +37,14 @@ final class GroupQueue {
 
   private static final int MAX_TURN_BYTES = 4 << 20;
 
-  /** Most bytes on their way to all workers. Without it, each of a thousand could be sent megabytes at once. */
-private static final int MAX_TRANSIT_BYTES = 16 << 20;
+  /**
+   * Most bytes on their way to all workers. Without it, each of a thousand could be sent megabytes
+   * at once.
+   */
+  private static final int MAX_TRANSIT_BYTES = 16 << 20;
 
-/** Most reads of the archive at a time; each may return a message of the largest size. */ private static final int MAX_READS = 8;
+  /** Most reads of the archive at a time; each may return a message of the largest size. */
+  private static final int MAX_READS = 8;
 
   /**
    * It outlives its last worker by this time, because a new one would have to sweep all subjects.
@@ -214,8 +218,10 @@ private static final int MAX_TRANSIT_BYTES = 16 << 20;
       hasMore = agenda.sweepOn(nowMillis);
       hasMore |= takeTurns(nowMillis);
     }
-    if (!proposer.isFull()) { leases.parkNext(); }
-offerWork(mayLease ? agenda.ready() : 0);
+    if (!proposer.isFull()) {
+      leases.parkNext();
+    }
+    offerWork(mayLease ? agenda.ready() : 0);
     proposer.flush();
     workers.values().forEach(AttachedWorker::flush);
     if (hasMore) {
@@ -230,14 +236,20 @@ offerWork(mayLease ? agenda.ready() : 0);
   /** Returns whether it stopped only to let others have their turn. */
   private boolean takeTurns(long nowMillis) {
     long nowNanos = reign.nanos();
-long roomBytes = MAX_TRANSIT_BYTES;
-for (AttachedWorker worker : workers.values()) { roomBytes -= worker.transitBytes(nowNanos); }
-long bytes = 0; for (int turns = 0; turns < MAX_TURNS && bytes < MAX_TURN_BYTES; turns++) {
+    long roomBytes = MAX_TRANSIT_BYTES;
+    for (AttachedWorker worker : workers.values()) {
+      roomBytes -= worker.transitBytes(nowNanos);
+    }
+    long bytes = 0;
+    for (int turns = 0; turns < MAX_TURNS && bytes < MAX_TURN_BYTES; turns++) {
       while (!line.isEmpty() && !line.element().hasRoom()) {
         line.remove().isInLine = false;
       }
       boolean isLimited =
-          bytes >= roomBytes || proposer.isFull() || reads >= MAX_READS || leases.inFlight >= reign.maxInFlight();
+          bytes >= roomBytes
+              || proposer.isFull()
+              || reads >= MAX_READS
+              || leases.inFlight >= reign.maxInFlight();
       Lane lane = line.isEmpty() || isLimited ? null : agenda.poll();
       if (lane == null) {
         return turns > 0 && agenda.isSweeping();

@@ -1,13 +1,12 @@
 package org.raftbroker.server.dispatch;
 
 import java.util.ArrayDeque;
-import org.raftbroker.storage.MessageRun;
-import java.util.Queue;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -22,6 +21,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.storage.MessageRun;
 
 /**
  * The runs that workers hold in one group, from their grant or claim until they are settled or
@@ -34,11 +34,12 @@ final class Leases {
   private final Reign reign;
   private final Map<Long, HeldRun> runs = new HashMap<>();
 
-// Dead letters without their content. It is read for one at a time, because each may have megabytes.
-private final Queue<Parking> parking = new ArrayDeque<>();
-private boolean readsContent;
+  // Dead letters without their content. It is read for one at a time, because each may have
+  // megabytes.
+  private final Queue<Parking> parking = new ArrayDeque<>();
+  private boolean readsContent;
 
-private record Parking(Lane lane, DeadLetter letter, Consumer<Verdict> answer) {}
+  private record Parking(Lane lane, DeadLetter letter, Consumer<Verdict> answer) {}
 
   /** Messages in all runs. */
   int inFlight;
@@ -52,7 +53,8 @@ private record Parking(Lane lane, DeadLetter letter, Consumer<Verdict> answer) {
   }
 
   boolean isEmpty() {
-    return runs.isEmpty() && parking.isEmpty(); }
+    return runs.isEmpty() && parking.isEmpty();
+  }
 
   HeldRun grant(long token, Lane lane, List<Lease> leases) {
     HeldRun run = new HeldRun(token, lane, leases);
@@ -197,17 +199,18 @@ private record Parking(Lane lane, DeadLetter letter, Consumer<Verdict> answer) {
       case RETRY, PARK -> {
         if (settlement.getAction() == Settlement.Action.PARK
             || lease.getAttempt() >= group.settings().getMaxAttempts()) {
-          parking.add(new Parking(
-              lane,
-              DeadLetter.newBuilder()
-                  .setSubject(lease.getSubject())
-                  .setId(lease.getId())
-                  .setAttempts(lease.getAttempt())
-                  .setReason(settlement.getReason())
-                  .setWorker(run.workerName())
-                  .build(),
-              answer));
-queue.wake();
+          parking.add(
+              new Parking(
+                  lane,
+                  DeadLetter.newBuilder()
+                      .setSubject(lease.getSubject())
+                      .setId(lease.getId())
+                      .setAttempts(lease.getAttempt())
+                      .setReason(settlement.getReason())
+                      .setWorker(run.workerName())
+                      .build(),
+                  answer));
+          queue.wake();
         } else {
           long dueMillis =
               reign.millis() + (millis == 0 ? group.backoffMillis(lease.getAttempt()) : millis);
@@ -230,27 +233,45 @@ queue.wake();
     }
   }
 
-/** Reads the message of the next dead letter again, because runs keep none, and proposes to park it. */
-void parkNext() {
-Parking next = readsContent ? null : parking.peek();
-if (next == null) { return; }
-readsContent = true;
-reign.when(reign.shard.readHere(next.lane.subject, next.letter.getId(), 1), (read, failure) -> {
-if (read == null) { reign.later(ARCHIVE_RETRY_MILLIS, () -> readsContent = false); return; }
-readsContent = false;
-parking.remove();
-propose(next.lane, parked(next, read), next.answer);
-});
-}
+  /**
+   * Reads the message of the next dead letter again, because runs keep none, and proposes to park
+   * it.
+   */
+  void parkNext() {
+    Parking next = readsContent ? null : parking.peek();
+    if (next == null) {
+      return;
+    }
+    readsContent = true;
+    reign.when(
+        reign.shard.readHere(next.lane.subject, next.letter.getId(), 1),
+        (read, failure) -> {
+          if (read == null) {
+            reign.later(ARCHIVE_RETRY_MILLIS, () -> readsContent = false);
+            return;
+          }
+          readsContent = false;
+          parking.remove();
+          propose(next.lane, parked(next, read), next.answer);
+        });
+  }
 
-private static Step parked(Parking parking, MessageRun read) {
-DeadLetter letter = parking.letter;
-if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
-return Step.done(parking.lane.subject, letter.getId(), letter.getAttempts()); // it has expired, or was removed
-}
-MessageResponse message = MessageFrame.decode(read.messages().get(0).frame());
-return Step.park(letter.toBuilder().setPublishedAtMillis(message.getPublishedAtMillis()).setBody(message.getBody()).putAllHeaders(message.getHeadersMap()).build());
-}
+  private static Step parked(Parking parking, MessageRun read) {
+    DeadLetter letter = parking.letter;
+    if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
+      return Step.done(
+          parking.lane.subject,
+          letter.getId(),
+          letter.getAttempts()); // it has expired, or was removed
+    }
+    MessageResponse message = MessageFrame.decode(read.messages().get(0).frame());
+    return Step.park(
+        letter.toBuilder()
+            .setPublishedAtMillis(message.getPublishedAtMillis())
+            .setBody(message.getBody())
+            .putAllHeaders(message.getHeadersMap())
+            .build());
+  }
 
   /** Proposes the step of a taken id, which stays taken until the step is committed. */
   private void propose(Lane lane, Step step, Consumer<Verdict> answer) {

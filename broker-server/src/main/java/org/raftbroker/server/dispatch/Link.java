@@ -8,10 +8,13 @@ import org.raftbroker.proto.peer.DispatchRequest;
  * blocks.
  */
 public interface Link {
-  /** From this many bytes on, the worker's end reports what its connection has accepted. The leader sends more before it waits. */
-long CONFIRMED_BYTES = 128 * 1024;
+  /**
+   * From this many bytes on, the worker's end reports what its connection has accepted. The leader
+   * sends more before it waits.
+   */
+  long CONFIRMED_BYTES = 128 * 1024;
 
-void send(DispatchRequest request);
+  void send(DispatchRequest request);
 
   /** Ends the link. The worker keeps its leases until they expire. */
   void close();

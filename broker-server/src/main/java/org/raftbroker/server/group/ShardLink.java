@@ -31,8 +31,6 @@ final class ShardLink {
   /** A leader sends a status each second. */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  
-
   /** With the longest subjects and reasons, they still fit into a frame. */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
 

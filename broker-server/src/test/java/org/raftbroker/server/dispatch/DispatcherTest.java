@@ -67,13 +67,19 @@ final class DispatcherTest {
   private final ScheduledExecutorService census = Executors.newSingleThreadScheduledExecutor();
   private final AtomicLong skippedNanos = new AtomicLong();
   private final AtomicLong frozenNanos = new AtomicLong();
-private long sessions;
+  private long sessions;
 
   DispatcherTest(@TempDir Path directory) {
     leader = new LeaderOfOne(directory, 1 << 20);
     dispatcher =
         new Dispatcher(
-            leader.shard, leader, () -> (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get()) + skippedNanos.get(), 1, census);
+            leader.shard,
+            leader,
+            () ->
+                (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
+                    + skippedNanos.get(),
+            1,
+            census);
     leader.listen(messages -> dispatcher.onApplied());
     dispatcher.start();
   }
@@ -337,23 +343,30 @@ private long sessions;
   }
 
   /** Each worker was sent a large message at once, so fifty of them filled the leader's memory. */
-@Test
-void largeMessagesForManyWorkersLeaveInSteps() {
-create(settings());
-ByteString large = ByteString.copyFrom(new byte[4 << 20]);
-List<TestWorker> workers = Stream.generate(() -> new TestWorker(1)).limit(6).toList();
-frozenNanos.set(System.nanoTime());
+  @Test
+  void largeMessagesForManyWorkersLeaveInSteps() {
+    create(settings());
+    ByteString large = ByteString.copyFrom(new byte[4 << 20]);
+    List<TestWorker> workers = Stream.generate(() -> new TestWorker(1)).limit(6).toList();
+    frozenNanos.set(System.nanoTime());
 
-IntStream.range(0, 6).forEach(i -> leader.shard.publish(List.of(new NewMessage(new Subject("s" + i), large, 0, Map.of(), null))).join());
+    IntStream.range(0, 6)
+        .forEach(
+            i ->
+                leader
+                    .shard
+                    .publish(
+                        List.of(new NewMessage(new Subject("s" + i), large, 0, Map.of(), null)))
+                    .join());
 
-await().atMost(BOUND).until(() -> describe().getInFlight() >= 4);
-assertThat(describe().getInFlight()).isEqualTo(4);
-frozenNanos.set(0);
-workers.forEach(worker -> worker.settle(worker.next(), PARK));
-assertThat(describe().getGroup().getParked()).isEqualTo(6);
-}
+    await().atMost(BOUND).until(() -> describe().getInFlight() >= 4);
+    assertThat(describe().getInFlight()).isEqualTo(4);
+    frozenNanos.set(0);
+    workers.forEach(worker -> worker.settle(worker.next(), PARK));
+    assertThat(describe().getGroup().getParked()).isEqualTo(6);
+  }
 
-@Test
+  @Test
   void reservedExpiredAndPurgedIdsArePassed() {
     create(settings().setRun(9));
     Subject subject = new Subject("a");
