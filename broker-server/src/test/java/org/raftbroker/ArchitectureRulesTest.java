@@ -39,6 +39,7 @@ final class ArchitectureRulesTest {
   static {
     wrong("message", "message", "org.raftbroker.storage.ShardReader reader;");
     wrong("config", "config", "org.slf4j.Logger log;");
+    wrong("group", "group", "org.raftbroker.storage.ShardReader reader;");
     wrong("tls", "tls", "io.grpc.Status status;");
     wrong("storage", "storage", "org.raftbroker.raft.Shard shard;");
     wrong("rocksdb", "storage.rocksdb", "org.raftbroker.raft.Shard shard;");
@@ -69,6 +70,9 @@ final class ArchitectureRulesTest {
         "org.raftbroker.server.membership.jgroups.JGroupsSource other;");
     wrong("delivery", "server.delivery", "org.raftbroker.raft.command.Entry entry;");
     wrong("deliveryKnowsNoTransport", "server.delivery", "io.grpc.Status status;");
+    wrong("wildcard", "server.wildcard", "io.grpc.Status status;");
+    wrong("dispatch", "server.dispatch", "io.grpc.Status status;");
+    wrong("groups", "server.group", "org.raftbroker.storage.ShardReader reader;");
     wrong("transport", "server.transport", "org.raftbroker.raft.Shard shard;");
     wrong("peer", "server.peer", "org.raftbroker.server.grpc.RequestObserver observer;");
     wrong("policy", "server.policy", "org.slf4j.Logger log;");

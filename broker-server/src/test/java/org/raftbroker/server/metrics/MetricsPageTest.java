@@ -13,10 +13,17 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
+import org.raftbroker.group.Group;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.server.LeaderOfOne;
 import org.raftbroker.server.delivery.Lag;
+import org.raftbroker.server.dispatch.Dispatchers;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.ArchiveState;
@@ -34,9 +41,19 @@ class MetricsPageTest {
   private static final Member ALONE = new Member("n1", ANYWHERE, ANYWHERE, ANYWHERE);
 
   @Test
-  void explainsEveryMetric() throws IOException {
+  void explainsEveryMetric(@TempDir Path directory) throws IOException {
     String page = Files.readString(Path.of("../docs/operations.md"));
-    try (BrokerMetrics metrics = new BrokerMetrics()) {
+    try (BrokerMetrics metrics = new BrokerMetrics();
+        LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
+        Dispatchers dispatchers = new Dispatchers(List.of(leader.shard), leader)) {
+      Group group = new Group("g", GroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
+      leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
+      dispatchers
+          .get(0)
+          .ask(GroupQuestion.newBuilder().setGroup("g").setDescribe(true).build())
+          .join();
+      metrics.watch(dispatchers);
+      metrics.watchPatterns(() -> 0);
       metrics.watch(new Shards(List.of(new ScriptedShard(FOLLOWER))));
       metrics.watch(new ScriptedDelivery(1, new Lag(0, 0)));
       metrics.watch(StaticMembership.of(ALONE, List.of()));
