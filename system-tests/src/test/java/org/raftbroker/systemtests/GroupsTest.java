@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.GroupStatus.Idle;
+import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.LeasedMessage;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
@@ -39,6 +40,7 @@ import org.raftbroker.proto.admin.DeadLetterRequest;
 import org.raftbroker.proto.admin.DeleteGroupRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.DescribeGroupRequest;
+import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
@@ -46,6 +48,7 @@ import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.ListDeadLettersResponse;
 import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.SubjectId;
+import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
@@ -234,6 +237,54 @@ class GroupsTest {
       assertThat(List.of(held.getLease().getAttempt(), held.getLastFailure()))
           .containsExactly(2, "because");
       assertThat(worker.settle(survivor, held, DONE)).isEmpty();
+    }
+  }
+
+  /**
+   * The node of a worker that hung stated its expired run to the next leader, which gave it the
+   * rest of the run.
+   */
+  @Test
+  void anExpiredRunStaysLostAtTheNextLeader(LocalCluster cluster) throws InterruptedException {
+    cluster.awaitSpreadOver(3); // so that no leader changes earlier than planned
+    NodeClient node = cluster.client(1);
+    Taker.create(
+        node,
+        "hung",
+        subjects("hung").setRun(2).setLeaseMillis(100).setRetryMinMillis(1).setRetryMaxMillis(1));
+    node.publish("hung", "first");
+    node.publish("hung", "second");
+    int shard =
+        admin(cluster)
+            .describeSubject(DescribeSubjectRequest.newBuilder().setSubject("hung").build())
+            .getShard();
+    try (Taker hanging = new Taker(node, "hung", 1)) {
+      hanging.next();
+      hanging.next();
+      await().atMost(BOUND).until(() -> describe(cluster, "hung").getInFlight() == 0);
+      var unused =
+          admin(cluster)
+              .updateGroup(
+                  UpdateGroupRequest.newBuilder()
+                      .setName("hung")
+                      .setSettings(GroupSettings.newBuilder().setLeaseMillis(300_000))
+                      .build());
+      try (Taker other = new Taker(node, "hung", 1)) {
+        assertThat(other.settle(node, other.next(), DONE)).isEmpty();
+      }
+
+      assertThat(
+              cluster
+                  .client(cluster.leaderOf(shard))
+                  .admin(BOUND)
+                  .transferLeadership(
+                      TransferLeadershipRequest.newBuilder().setShard(shard).build())
+                  .getLeaderId())
+          .isNotEmpty();
+
+      assertThat(hanging.next().getLease())
+          .extracting(Lease::getId, Lease::getAttempt)
+          .containsExactly(2L, 1);
     }
   }
 

@@ -54,6 +54,7 @@ class NodeWithoutReplicaTest {
   @Test
   void groupsAndPatternsWorkThereAcrossAChangeOfLeader(LocalCluster cluster)
       throws InterruptedException {
+    cluster.awaitSpreadOver(4); // so that no other change of leader is in progress
     NodeClient outside = cluster.client(OUTSIDE);
     Taker.create(outside, "outside", GroupSettings.newBuilder().addSubjects("jobs.>"));
     try (Taker worker = new Taker(outside, "outside", 1);
@@ -78,6 +79,7 @@ class NodeWithoutReplicaTest {
       assertThat(worker.next().getMessage().getId()).isEqualTo(2);
       assertThat(List.of(jobs.take().getId(), jobs.take().getId())).containsExactly(1L, 2L);
     }
+    cluster.awaitSpreadOver(4);
   }
 
   @Test

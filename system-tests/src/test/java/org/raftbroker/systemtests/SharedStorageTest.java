@@ -158,19 +158,16 @@ class SharedStorageTest {
   @Test
   void groupsAndPatternsReadTheArchive() throws InterruptedException {
     NodeClient node = cluster().client(1);
-    publishAll(node, "archived.a", 1, 5);
+    publishAll(node, "cold.a", 1, 5);
     awaitAllArchived(cluster());
-    Taker.create(node, "archived", GroupSettings.newBuilder().addSubjects("archived.>").setRun(2));
+    Taker.create(node, "archived", GroupSettings.newBuilder().addSubjects("cold.>").setRun(2));
 
     try (Taker worker = new Taker(node, "archived", 1);
         Inbox<MessageResponse> all =
             Inbox.open(
                 node,
                 BrokerGrpc.getSubscribeMethod(),
-                SubscribeRequest.newBuilder()
-                    .setSubject("archived.>")
-                    .setFromEarliest(true)
-                    .build())) {
+                SubscribeRequest.newBuilder().setSubject("cold.>").setFromEarliest(true).build())) {
       for (int id = 1; id <= 5; id++) {
         LeasedMessage next = worker.next();
         assertThat(List.of(next.getMessage().getBody(), all.take().getBody()))
@@ -186,7 +183,7 @@ class SharedStorageTest {
                 .readDeadLetter(
                     DeadLetterRequest.newBuilder()
                         .setGroup("archived")
-                        .setSubject("archived.a")
+                        .setSubject("cold.a")
                         .setId(5)
                         .build())
                 .getBody()

@@ -315,9 +315,8 @@ final class GroupQueue {
       agenda.resumePostponed();
     }
     workers.values().removeIf(worker -> worker.isClosed() && worker.runs().isEmpty());
-    workers
-        .values()
-        .forEach(worker -> worker.isAsked = false); // a silent node must not keep work from others
+    // A silent node must not keep work from other workers.
+    workers.values().forEach(worker -> worker.isAsked = false);
     if (nowNanos - statusNanos >= STATUS_NANOS) {
       statusNanos = nowNanos;
       GroupStatus status = status();
@@ -367,5 +366,6 @@ final class GroupQueue {
   /** Ends the links. Their nodes attach again, and state what the workers hold. */
   void close(BrokerException reason) {
     workers.values().forEach(worker -> worker.close(reason));
+    leases.abandon();
   }
 }

@@ -251,9 +251,16 @@ final class Leases {
             return;
           }
           readsContent = false;
-          parking.remove();
-          propose(next.lane, parked(next, read), next.answer);
+          if (parking.remove(next)) {
+            propose(next.lane, parked(next, read), next.answer);
+          }
         });
+  }
+
+  /** Refuses the settlements that still wait to be parked, because the queue ends. */
+  void abandon() {
+    parking.forEach(waiting -> waiting.answer.accept(Verdict.LEASE_LOST));
+    parking.clear();
   }
 
   private static Step parked(Parking parking, MessageRun read) {

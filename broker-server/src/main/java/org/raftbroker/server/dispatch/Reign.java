@@ -349,7 +349,8 @@ final class Reign {
 
   void end(BrokerException reason) {
     over = true;
-    queues.values().forEach(queue -> queue.close(reason));
+    // First, so that their callers ask the next leader.
     unanswered.forEach(fail -> fail.accept(reason));
+    queues.values().forEach(queue -> queue.close(reason));
   }
 }

@@ -75,6 +75,7 @@ final class ShardLink {
     leader = member;
     connectedNanos = System.nanoTime();
     Worker.Builder worker = relay.worker.toBuilder();
+    leasesByToken.values().removeIf(List::isEmpty);
     leasesByToken.values().forEach(worker::addAllHeld);
     link =
         relay.leaders.attach(
@@ -146,6 +147,8 @@ final class ShardLink {
       run.getMessagesList().forEach(message -> hold(message.getLease()));
       unconfirmedBytes += run.getSerializedSize();
     }
+    // A lost run keeps its slot, but must not be stated to the next leader.
+    frame.getLostList().forEach(token -> leasesByToken.replace(token, List.of()));
     frame.getEndedList().forEach(leasesByToken::remove);
     lent = Math.max(0, lent - frame.getRunsCount() - frame.getReturned());
     hasWork = frame.getHasWork() || (hasWork && frame.getReturned() == 0);
