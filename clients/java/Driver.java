@@ -204,7 +204,7 @@ final class Driver {
       }
       case "hang" -> {
         while (delivery.attempt() == 1 && !delivery.isLost()) {
-          Thread.sleep(10);
+          Thread.sleep(10); // polls, because a delivery does not signal its loss
         }
       }
       default -> {}
