@@ -60,6 +60,11 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
+  public long firstId(Subject subject) {
+    return read(reader -> reader.firstId(subject));
+  }
+
+  @Override
   public @Nullable SubjectState subject(Subject subject) {
     return read(reader -> reader.subject(subject));
   }

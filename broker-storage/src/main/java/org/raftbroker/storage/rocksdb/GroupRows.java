@@ -8,25 +8,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.storage.GroupChanges;
-import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.GroupChanges.DeadLetterKey;
-import org.raftbroker.storage.GroupView;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * Groups, their cursors and their dead letters on disk. Nothing is kept in memory. Any thread may
- * read.
- */
-record GroupRows(Database db) implements GroupView {
-  @Override
-  public @Nullable Group group(String name) {
+/** Groups and their dead letters on disk. Nothing is kept in memory. Any thread may read. */
+record GroupRows(Database db) {
+  @Nullable Group group(String name) {
     byte[] row = db.get(groupKey(name));
     return row == null ? null : Group.of(parse(LogGroup.parser(), row));
   }
@@ -40,13 +33,7 @@ record GroupRows(Database db) implements GroupView {
         row -> Group.of(parse(LogGroup.parser(), row.value())));
   }
 
-  @Override
-  public Cursor cursor(Group group, Subject subject) {
-    return Cursor.decode(db.get(cursorKey(group.epoch(), subject)));
-  }
-
-  @Override
-  public @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
+  @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
     byte[] letter = db.get(deadKey(Rows.DEAD_LETTER, group.id(), subject.name(), id));
     byte[] content =
         letter == null ? null : db.get(deadKey(Rows.DEAD_CONTENT, group.id(), subject.name(), id));
@@ -70,13 +57,7 @@ record GroupRows(Database db) implements GroupView {
     for (Map.Entry<String, Optional<Group>> changed : changes.groups().entrySet()) {
       write(batch, groupKey(changed.getKey()), changed.getValue().map(Group::toProto));
     }
-    for (Map.Entry<CursorKey, Cursor> changed : changes.cursors().entrySet()) {
-      if (changed.getValue().isStarted()) {
-        batch.put(
-            cursorKey(changed.getKey().epoch(), changed.getKey().subject()),
-            changed.getValue().encode());
-      }
-    }
+
     for (Map.Entry<DeadLetterKey, Optional<DeadLetter>> changed :
         changes.deadLetters().entrySet()) {
       DeadLetterKey key = changed.getKey();
@@ -97,9 +78,7 @@ record GroupRows(Database db) implements GroupView {
                           .putAllHeaders(letter.getHeadersMap())
                           .build()));
     }
-    for (long epoch : changes.endedEpochs()) {
-      deleteAll(batch, Rows.CURSOR, epoch);
-    }
+
     for (long groupId : changes.endedGroups()) {
       deleteAll(batch, Rows.DEAD_LETTER, groupId);
       deleteAll(batch, Rows.DEAD_CONTENT, groupId);
@@ -121,10 +100,6 @@ record GroupRows(Database db) implements GroupView {
 
   private static byte[] groupKey(String name) {
     return Rows.numbersAndText(name, Rows.GROUP);
-  }
-
-  private static byte[] cursorKey(long epoch, Subject subject) {
-    return Rows.numbersAndText(subject.name(), Rows.CURSOR, epoch);
   }
 
   private static byte[] deadKey(byte tag, long groupId, String subject, long id) {

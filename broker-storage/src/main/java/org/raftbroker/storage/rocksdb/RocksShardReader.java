@@ -17,6 +17,7 @@ import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.ShardReader;
@@ -56,6 +57,12 @@ class RocksShardReader implements ShardReader {
       return NOT_IN_MEMORY;
     }
     return frame == null ? null : StoredMessage.ofFrame(subject, frame);
+  }
+
+  @Override
+  public long firstId(Subject subject) {
+    SubjectState state = store.subjectRows.lagging(subject);
+    return state == null ? 1 : state.firstId();
   }
 
   @Override
@@ -275,7 +282,7 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public Cursor cursor(Group group, Subject subject) {
-    return store.groups.cursor(group, subject);
+    return store.cursors.get(new GroupChanges.CursorKey(group.epoch(), subject));
   }
 
   @Override

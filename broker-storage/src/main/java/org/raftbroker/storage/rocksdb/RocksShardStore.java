@@ -53,6 +53,7 @@ public final class RocksShardStore implements AutoCloseable {
   final RecentSubjects subjects;
   final SubjectRows subjectRows;
   final GroupRows groups;
+  final CursorRows cursors;
   final Journal journal;
   final Map<Long, OriginState> origins = new HashMap<>();
 
@@ -70,7 +71,8 @@ public final class RocksShardStore implements AutoCloseable {
   private boolean failed;
 
   /**
-   * @param subjectBytes heap for the states of subjects; idempotency keys get a sixteenth more
+   * @param subjectBytes heap for the states of subjects; idempotency keys and cursors each get a
+   *     sixteenth more
    * @param journalBytes most bytes of the journal
    */
   RocksShardStore(Database db, long subjectBytes, long journalBytes) {
@@ -81,6 +83,7 @@ public final class RocksShardStore implements AutoCloseable {
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
     this.position = value == null ? Position.START : Position.of(value);
     this.groups = new GroupRows(db);
+    this.cursors = new CursorRows(db, subjectBytes / 16);
     this.journal =
         new Journal(
             db,
@@ -216,6 +219,7 @@ public final class RocksShardStore implements AutoCloseable {
       }
       keys.write(batch, changes);
       groups.write(batch, changes.groups());
+      Runnable cursorsWritten = cursors.write(batch, changes.logIndex(), changes.groups());
       journal.write(batch, changes);
       for (long origin : changes.forgottenOrigins()) {
         for (int slot = 0; slot < OriginState.WINDOW; slot++) {
@@ -239,6 +243,7 @@ public final class RocksShardStore implements AutoCloseable {
               count);
       batch.put(Rows.numbers(Rows.POSITION), next.value());
       db.write(batch);
+      cursorsWritten.run();
       position = next;
       subjectCount = count;
     } catch (RocksDBException e) {

@@ -50,16 +50,18 @@ import org.raftbroker.storage.VersionedMap;
  * J time logIndex                      the ids that an entry gave to messages: {@link Journal}
  * H                                    from where on the journal is complete
  * Q name                               group
- * U epoch subject                      cursor of a group
+ * U epoch subject                      cursor of a group, unless a sheet has a newer one
+ * W logIndex                           sheet: the cursors that an entry changed: {@link CursorRows}
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               its body and headers
  * </pre>
  */
 final class Rows {
-  static final int FORMAT = 8;
+  static final int FORMAT = 9;
 
   /**
-   * Older formats only lack rows: 7 has no journal and no groups; in 6, rows of subjects never lag.
+   * Older formats only lack rows: 8 has no sheets; 7 has no journal and no groups; in 6, rows of
+   * subjects never lag.
    */
   private static final int OLDEST_FORMAT = 6;
 
@@ -84,6 +86,7 @@ final class Rows {
   static final byte HORIZON = 'H';
   static final byte GROUP = 'Q';
   static final byte CURSOR = 'U';
+  static final byte SHEET = 'W';
   static final byte DEAD_LETTER = 'E';
   static final byte DEAD_CONTENT = 'F';
 
