@@ -98,13 +98,14 @@ final class Agenda {
   }
 
   boolean has(Lane lane) {
-    return lanes.get(lane.subject) == lane;
+    return !lane.isDropped;
   }
 
   /** Replaces a lane by one with another cursor. The old one is never leased from again. */
   Lane replace(Lane old, Cursor cursor) {
     waiting.remove(old);
     old.isBlocked = true;
+    old.isDropped = true;
     Lane lane = Lane.of(group, old.subject, cursor);
     lane.head = old.head;
     lanes.put(old.subject, lane);
@@ -132,8 +133,13 @@ final class Agenda {
     } else if (next != null && (exceedsLimit || hasRoomOrSweeps(lane.subject))) {
       enqueue(lane);
     } else if (lane.mayBeForgotten()) {
-      lanes.remove(lane.subject);
+      drop(lane);
     }
+  }
+
+  private void drop(Lane lane) {
+    lanes.remove(lane.subject);
+    lane.isDropped = true;
   }
 
   private void enqueue(Lane lane) {
@@ -221,7 +227,7 @@ final class Agenda {
       Lane lane = latest.next();
       if (lane.mayBeForgotten()) {
         latest.remove();
-        lanes.remove(lane.subject);
+        drop(lane);
         sweepMillis = Math.min(sweepMillis, lane.wakeMillis);
       }
     }
@@ -268,6 +274,11 @@ final class Agenda {
   private void sweep(String prefix) {
     Sweep sweep = sweeps.computeIfAbsent(prefix, absent -> new Sweep());
     sweep.repeats |= !sweep.afterName.isEmpty();
+  }
+
+  /** Returns how many lanes it has in memory. */
+  int size() {
+    return lanes.size();
   }
 
   boolean isSweeping() {

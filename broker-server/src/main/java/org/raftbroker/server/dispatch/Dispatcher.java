@@ -37,8 +37,8 @@ import org.slf4j.LoggerFactory;
 public final class Dispatcher {
   private static final Logger log = LoggerFactory.getLogger(Dispatcher.class);
 
-  /** The accuracy of leases and delays. */
-  private static final long TICK_MILLIS = 50;
+  /** The accuracy of leases and delays, and the longest wait of a step for others. */
+  static final long TICK_MILLIS = 50;
 
   /** Without groups to serve, it only has to notice when it begins to lead. */
   private static final long IDLE_TICK_MILLIS = 500;

@@ -55,9 +55,7 @@ record GroupAnswers(Reign reign, GroupQuestion question, CompletableFuture<Group
       case SETTLE ->
           reign
               .queue(group())
-              .leases
               .settle(question.getSettle().getSettlementsList())
-              .all
               .thenApply(found::addAllVerdicts);
       case DEAD_LETTERS -> {
         SubjectId after = question.getDeadLetters().getAfter();

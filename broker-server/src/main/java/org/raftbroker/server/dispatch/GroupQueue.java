@@ -20,11 +20,13 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.DispatchedRun;
 import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupState;
+import org.raftbroker.proto.peer.Verdict;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -123,6 +125,12 @@ final class GroupQueue {
     changed(worker);
   }
 
+  /** Applies the settlements of a call, which waits for the verdicts. */
+  CompletableFuture<List<Verdict>> settle(List<Settlement> settlements) {
+    proposer.hurry();
+    return leases.settle(settlements).all;
+  }
+
   /** Records that a worker may have room, or a frame to send. */
   void changed(AttachedWorker worker) {
     if (!worker.isInLine && worker.hasRoom()) {
@@ -184,6 +192,7 @@ final class GroupQueue {
         step.kind() == Step.Kind.SEEK ? sought(lane(step.subject()), step) : lane(step.subject());
     CompletableFuture<Long> answer = new CompletableFuture<>();
     lane.unfinished++;
+    proposer.hurry();
     proposer.add(
         step,
         result -> {
@@ -221,8 +230,10 @@ final class GroupQueue {
     if (!proposer.isFull()) {
       leases.parkNext();
     }
-    offerWork(mayLease ? agenda.ready() : 0);
-    proposer.flush();
+    int ready = mayLease ? agenda.ready() : 0;
+    offerWork(ready);
+    // A share with one subject has no other lane to use its turns.
+    proposer.flushUnless(group.settings().getFairTokens() == 0 ? ready : 0);
     workers.values().forEach(AttachedWorker::flush);
     if (hasMore) {
       wake();
@@ -310,6 +321,7 @@ final class GroupQueue {
   boolean tick(long pausedNanos) {
     long nowNanos = reign.nanos();
     leases.expire(pausedNanos);
+    proposer.hurry();
     agenda.tick(reign.millis());
     if (!reign.isNew()) {
       agenda.resumePostponed();

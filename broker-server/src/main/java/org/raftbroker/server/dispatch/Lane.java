@@ -6,7 +6,6 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.MessageRun;
 
 /**
  * One subject of a group while it has work: which of its messages may go to a worker next. Its
@@ -19,6 +18,7 @@ abstract sealed class Lane permits OrderedLane, UnorderedLane {
 
   final Subject subject;
   final Cursor cursor;
+  final ReadAhead ahead = new ReadAhead();
 
   /** Ids that a worker holds, or whose settlement is not committed yet. */
   final Set<Long> taken = new HashSet<>(2);
@@ -37,12 +37,8 @@ abstract sealed class Lane permits OrderedLane, UnorderedLane {
   /** Whether the ids before the group's start are skipped. */
   boolean hasBegun;
 
-  /** What the archive returned for {@link #loadedFromId}; kept until the next turn. */
-  @Nullable MessageRun loaded;
-
-  long loadedFromId;
-
   // Belong to the agenda.
+  boolean isDropped;
   boolean isQueued;
   long wakeMillis;
 

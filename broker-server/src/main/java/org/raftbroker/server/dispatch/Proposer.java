@@ -25,6 +25,7 @@ final class Proposer {
   private List<LongConsumer> callbacks = new ArrayList<>();
   private int bytes;
   private long uncommittedBytes;
+  private boolean isUrgent;
 
   Proposer(Reign reign, Group group) {
     this.reign = reign;
@@ -46,7 +47,24 @@ final class Proposer {
     uncommittedBytes += weight;
   }
 
+  /** Makes the next {@link #flushUnless} propose the steps, because a caller waits for them. */
+  void hurry() {
+    isUrgent = true;
+  }
+
+  /**
+   * Proposes the steps, unless more lanes wait for a worker than their commit could free. Few
+   * workers would otherwise cause a log entry for every few messages, and an entry costs as much as
+   * fifty steps.
+   */
+  void flushUnless(int readyLanes) {
+    if (isUrgent || steps.size() >= readyLanes) {
+      flush();
+    }
+  }
+
   void flush() {
+    isUrgent = false;
     if (steps.isEmpty()) {
       return;
     }

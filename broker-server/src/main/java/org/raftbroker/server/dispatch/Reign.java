@@ -140,11 +140,23 @@ final class Reign {
 
   /** Returns most messages in flight in one group: its part of the memory. */
   int maxInFlight() {
-    return Math.max(4 * MIN_LANES, dispatcher.maxLanes / Math.max(1, queues.size()));
+    return Math.max(4 * MIN_LANES, share());
   }
 
   int maxLanes() {
     return Math.min(MAX_LANES, maxInFlight() / 4);
+  }
+
+  /**
+   * Returns most lanes of a group that reads ahead; their messages add at most half to its part of
+   * the memory.
+   */
+  int maxLanesAhead() {
+    return Math.min(MAX_LANES / 4, share() / 16);
+  }
+
+  private int share() {
+    return dispatcher.maxLanes / Math.max(1, queues.size());
   }
 
   // -- queues

@@ -4,10 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.storage.MessageRun;
 
 /**
  * One turn of a lane: reads its next messages and makes a run of them. If the next message cannot
@@ -20,11 +20,20 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
   /** The guess at a message's size when a run is read from the archive. */
   private static final int USUAL_BYTES = 1024;
 
+  /** From so many messages on, one scan of the store is cheaper than a read for each. */
+  private static final int WORTH_A_SCAN = 8;
+
   /** For how long a lane rests after its messages could not be read. */
   private static final long PAUSE_MILLIS = 500;
 
   /** Returns the messages of the run, which have consecutive ids; empty if there is none now. */
   List<StoredMessage> take() {
+    List<StoredMessage> run = nextRun();
+    lane.ahead.trimTo(mayReadAhead() ? ReadAhead.MAX_BYTES : 0);
+    return run;
+  }
+
+  private List<StoredMessage> nextRun() {
     Lane.Next next = lane.isBlocked ? null : lane.next(nowMillis);
     if (next == null || next.dueMillis() > nowMillis) {
       return List.of();
@@ -39,17 +48,37 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
           });
       return List.of();
     }
-    MessageRun loaded = lane.loadedFromId == next.id() ? lane.loaded : null;
-    lane.loaded = null;
-    StoredMessage first =
-        loaded == null ? reign.reader.message(lane.subject, next.id()) : loaded.messages().get(0);
+    if (!lane.ahead.isEmpty()) {
+      lane.ahead.dropBefore(reign.reader.firstId(lane.subject)); // purged since they were read
+    }
+    StoredMessage first = message(next.id());
     if (first == null) {
       load(next.id());
       return List.of();
     }
-    return isDeliverable(first)
-        ? runFrom(first, loaded == null ? List.of() : loaded.messages())
-        : List.of();
+    return isDeliverable(first) ? runFrom(first) : List.of();
+  }
+
+  /** Returns a message from memory or the store, and reads ahead if many small ones follow. */
+  private @Nullable StoredMessage message(long id) {
+    StoredMessage known = lane.ahead.take(id);
+    if (known != null) {
+      return known;
+    }
+    StoredMessage read = reign.reader.message(lane.subject, id);
+    if (read != null
+        && lane.head - id >= WORTH_A_SCAN
+        && read.frame().length <= ReadAhead.MAX_BYTES / WORTH_A_SCAN
+        && lane.ahead.isEmpty()
+        && mayReadAhead()) {
+      lane.ahead.replace(reign.reader.stored(lane.subject, id + 1, ReadAhead.frameBytesLike(read)));
+    }
+    return read;
+  }
+
+  /** Returns whether the group has so few lanes that they stay in memory, with their messages. */
+  private boolean mayReadAhead() {
+    return queue.agenda.size() <= reign.maxLanesAhead();
   }
 
   private boolean isDeliverable(StoredMessage first) {
@@ -66,7 +95,7 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
     return false;
   }
 
-  private List<StoredMessage> runFrom(StoredMessage first, List<StoredMessage> loaded) {
+  private List<StoredMessage> runFrom(StoredMessage first) {
     List<StoredMessage> run = new ArrayList<>(List.of(first));
     int bytes = first.frame().length;
     for (long id = first.id() + 1;
@@ -74,12 +103,8 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
             && lane.isFree(id)
             && lane.dueMillis(id) <= nowMillis;
         id++) {
-      StoredMessage message =
-          run.size() < loaded.size()
-              ? loaded.get(run.size())
-              : reign.reader.message(lane.subject, id);
+      StoredMessage message = message(id);
       if (message == null
-          || message.id() != id
           || message.isExpiredAt(nowMillis)
           || MessageFrame.deliverAtMillis(message.frame()) > nowMillis
           || bytes + message.frame().length > MAX_RUN_BYTES) {
@@ -93,8 +118,8 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
 
   /** Finds out whether an id that the store lacks is in the archive, or begins a gap. */
   private void load(long id) {
-    int maxBytes =
-        Math.min(MAX_RUN_BYTES, 1 + USUAL_BYTES * (queue.group().settings().getRun() - 1));
+    int runBytes = 1 + USUAL_BYTES * (queue.group().settings().getRun() - 1);
+    int maxBytes = Math.min(MAX_RUN_BYTES, runBytes + (mayReadAhead() ? ReadAhead.MAX_BYTES : 0));
     await(
         id,
         reign.shard.readHere(lane.subject, id, maxBytes),
@@ -103,8 +128,7 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
               read.messages().isEmpty() ? read.completeTo() + 1 : read.messages().get(0).id();
           skip(id, foundId - 1);
           if (!read.messages().isEmpty()) {
-            lane.loaded = read;
-            lane.loadedFromId = foundId;
+            lane.ahead.replace(read.messages());
           } else if (foundId <= id) {
             lane.delay(id, nowMillis + PAUSE_MILLIS); // the store is just writing the entry
           }

@@ -78,7 +78,7 @@ final class DispatcherTest {
             () ->
                 (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
                     + skippedNanos.get(),
-            1,
+            256,
             census);
     leader.listen(messages -> dispatcher.onApplied());
     dispatcher.start();
@@ -383,6 +383,36 @@ final class DispatcherTest {
     assertThat(worker.finish(2)).map(Lease::getId).containsExactly(2L, 1_004L);
 
     await().atMost(BOUND).until(() -> describe().getCount().getBacklog() == 0);
+  }
+
+  @Test
+  void messagesThatWereReadAheadAreNotDeliveredAfterAPurge() {
+    create(settings());
+    leader.publish(Stream.generate(() -> "a").limit(40));
+    TestWorker worker = new TestWorker(1);
+    Lease first = worker.next();
+
+    leader.shard.purge(new Subject("a"), 30).join();
+    worker.settle(first, DONE);
+
+    assertThat(worker.finish(10)).map(Lease::getId).startsWith(31L).endsWith(40L).isSorted();
+  }
+
+  /** Each settlement of a lone handler was a log entry, although other subjects waited for it. */
+  @Test
+  void settlementsShareLogEntriesWhileOtherSubjectsWait() {
+    create(settings());
+    leader.publish(IntStream.range(0, 60).mapToObj(i -> "s" + i));
+    TestWorker worker = new TestWorker(1);
+    long indexBefore = leader.shard.reader().journalEnd().logIndex();
+    long beginNanos = System.nanoTime();
+
+    worker.finish(25);
+
+    long ticks =
+        1 + Duration.ofNanos(System.nanoTime() - beginNanos).toMillis() / Dispatcher.TICK_MILLIS;
+    assertThat(leader.shard.reader().journalEnd().logIndex() - indexBefore)
+        .isBetween(1L, ticks + 1);
   }
 
   @Test
