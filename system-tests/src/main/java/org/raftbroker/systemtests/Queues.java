@@ -55,6 +55,7 @@ public final class Queues implements Callable<Integer> {
   private static final int SUBJECTS = 1_000;
   private static final int MESSAGES = 300_000;
   private static final int LATENCIES = 500;
+  private static final int GROUPS = 1_000;
 
   @Option(
       names = "--rounds",
@@ -143,6 +144,18 @@ public final class Queues implements Callable<Integer> {
                     () -> rate("one", 100, MESSAGES / 3)),
                 new Figure(
                     "p50 from acknowledgement to delivery", " ms", 3, false, this::latency)));
+    List<Worker> idle = startIdleGroups();
+    passed &=
+        report(
+            List.of(
+                new Figure(
+                    "the same beside 1,000 groups with a worker each",
+                    " ms",
+                    3,
+                    false,
+                    this::latency)));
+    idle.forEach(Worker::drain);
+    idle.forEach(Worker::close);
     publish(manySubjects, i -> "orders." + i);
     return report(
             List.of(
@@ -200,6 +213,19 @@ public final class Queues implements Callable<Integer> {
       }
     }
     last.join();
+  }
+
+  private List<Worker> startIdleGroups() throws InterruptedException {
+    List<Worker> workers = new ArrayList<>();
+    for (int i = 0; i < GROUPS; i++) {
+      String name = "idle" + i;
+      client()
+          .groups()
+          .create(name, GroupSettings.newBuilder().addSubjects(name + ".>").build())
+          .join();
+      workers.add(clients.get(i % WORKERS).consume(WorkerOptions.of(name), delivery -> {}));
+    }
+    return workers;
   }
 
   /** Creates a group, and runs a measurement while its workers run. */

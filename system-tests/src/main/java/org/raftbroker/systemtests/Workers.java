@@ -14,10 +14,13 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -91,6 +94,14 @@ public final class Workers implements Callable<Integer> {
   private int workers;
 
   @Option(
+      names = "--shards",
+      paramLabel = "N",
+      defaultValue = "1",
+      converter = PositiveNumber.class,
+      description = "Shards of the cluster.")
+  private int shards;
+
+  @Option(
       names = "--postgres",
       description = "Runs the example ExactlyOnce with a real PostgreSQL, and counts its effects.")
   private boolean postgres;
@@ -120,9 +131,10 @@ public final class Workers implements Callable<Integer> {
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwxr-xr-x")));
     out.println("logs in " + directory);
     boolean passed;
-    try (LocalPostgres server = postgres ? LocalPostgres.start(database.resolve("data"), 0) : null;
+    try (LocalPostgres server = postgres ? startPostgres(database) : null;
         LocalCluster cluster =
-            LocalCluster.start(ClusterSpec.DEFAULT, directory, directory.resolve("logs"))) {
+            LocalCluster.start(
+                new ClusterSpec(3, shards, ""), directory, directory.resolve("logs"))) {
       String url =
           server == null
               ? ""
@@ -138,6 +150,17 @@ public final class Workers implements Callable<Integer> {
       DirectoryTree.delete(directory);
     }
     return passed ? 0 : 1;
+  }
+
+  private static LocalPostgres startPostgres(Path directory) throws IOException {
+    LocalPostgres server = LocalPostgres.start(directory.resolve("data"), 0);
+    // It would survive an interrupted run.
+    ProcessHandle.of(server.pid())
+        .ifPresent(
+            process ->
+                Runtime.getRuntime()
+                    .addShutdownHook(new Thread(process::destroy, "stop-postgres")));
+    return server;
   }
 
   private boolean run(LocalCluster cluster, Path directory, String jdbcUrl) throws Exception {
@@ -244,16 +267,25 @@ public final class Workers implements Callable<Integer> {
     return kills;
   }
 
-  /** Waits until a node is back before it kills the next: a lost majority is for other tests. */
+  /**
+   * Kills leaders, and starts them again at once. If a node needs more than 15 s to return, the
+   * majority is lost for a while; without a leader, the node that has run longest is killed.
+   */
   private int killNodes(LocalCluster cluster, long beginNanos) throws InterruptedException {
     int kills = (int) (seconds / NODE_LIFE.toSeconds());
+    Deque<Integer> byAge = new ArrayDeque<>(List.of(1, 2, 3));
     for (int i = 0; i < kills; i++) {
       sleepUntil(beginNanos + i * NODE_LIFE.toNanos() + NODE_LIFE.toNanos() / 2);
-      int victim = cluster.killLeader(i % cluster.shards());
-      say("killed " + cluster.node(victim).id());
-      cluster.restart(victim);
-      say(cluster.node(victim).id() + " is back");
+      OptionalInt leader = cluster.leaderNow(i % shards);
+      int victim = leader.orElse(byAge.element());
+      cluster.node(victim).kill();
+      say("killed " + cluster.node(victim).id() + (leader.isPresent() ? ", a leader" : ""));
+      cluster.node(victim).start();
+      byAge.remove(victim);
+      byAge.add(victim);
     }
+    cluster.awaitWhole();
+    say("all nodes are back");
     return kills;
   }
 

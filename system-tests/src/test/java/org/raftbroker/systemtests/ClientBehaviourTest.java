@@ -339,6 +339,11 @@ class ClientBehaviourTest {
       assertThat(client.publish(subject, "a")).isEqualTo("1");
       Files.writeString(secrets.resolve("token"), "second");
       assertThat(client.ask("stream", subject, 1)).isEqualTo("2");
+      createGroup(LONG_LEASE);
+      enqueue("a", "through Envoy");
+      client.send("consume", group, 1);
+      awaitBacklog(0);
+      deleteGroupOfWorker();
 
       Awaitility.await()
           .atMost(BOUND)

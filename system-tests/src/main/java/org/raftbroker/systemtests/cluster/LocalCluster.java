@@ -306,7 +306,7 @@ public final class LocalCluster implements AutoCloseable {
   /**
    * Returns the leader with the highest term: an old leader may not know yet that it was replaced.
    */
-  private OptionalInt leaderNow(int shard) {
+  public OptionalInt leaderNow(int shard) {
     int leader = 0;
     long term = -1;
     for (int n = 1; n <= size(); n++) {
