@@ -233,7 +233,7 @@ final class GroupQueue {
     int ready = mayLease ? agenda.ready() : 0;
     offerWork(ready);
     // A share with one subject has no other lane to use its turns.
-    proposer.flushUnless(group.settings().getFairTokens() == 0 ? ready : 0);
+    proposer.flushIfDue(group.settings().getFairTokens() == 0 ? ready : 0, leases.inFlight);
     workers.values().forEach(AttachedWorker::flush);
     if (hasMore) {
       wake();

@@ -156,8 +156,8 @@ final class Leases {
 
   private void settle(Settlement settlement, Consumer<Verdict> answer) {
     Lease lease = settlement.getLease();
-    HeldRun run =
-        runs.containsKey(lease.getToken()) ? runs.get(lease.getToken()) : claim(List.of(lease));
+    HeldRun known = runs.get(lease.getToken());
+    HeldRun run = known == null ? claim(List.of(lease)) : known;
     if (run != null && run.leases.isEmpty()) {
       end(run); // it has expired, and its worker has just shown that it is alive
     }

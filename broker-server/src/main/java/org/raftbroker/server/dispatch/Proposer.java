@@ -18,6 +18,11 @@ final class Proposer {
   /** Beyond this, nothing is dispatched: skips and quick workers would outrun the log. */
   private static final long MAX_UNCOMMITTED_BYTES = 4 << 20;
 
+  /** With fewer messages in flight, waiting would cost more time than it saves. */
+  private static final int BUSY_MESSAGES = 100;
+
+  private static final long LINGER_MILLIS = 5;
+
   private final Reign reign;
   private final Group group;
 
@@ -26,6 +31,7 @@ final class Proposer {
   private int bytes;
   private long uncommittedBytes;
   private boolean isUrgent;
+  private boolean hasTimer;
 
   Proposer(Reign reign, Group group) {
     this.reign = reign;
@@ -47,24 +53,39 @@ final class Proposer {
     uncommittedBytes += weight;
   }
 
-  /** Makes the next {@link #flushUnless} propose the steps, because a caller waits for them. */
+  /** Makes the next {@link #flushIfDue} propose the steps. */
   void hurry() {
     isUrgent = true;
   }
 
   /**
-   * Proposes the steps, unless more lanes wait for a worker than their commit could free. Few
-   * workers would otherwise cause a log entry for every few messages, and an entry costs as much as
-   * fifty steps.
+   * Proposes the steps, unless they should wait for more: a log entry costs as much as fifty steps.
+   * They wait while workers have more other lanes to turn to than a commit could free, and briefly
+   * for the settlements of a busy group.
+   *
+   * @param ready lanes that wait for a worker
+   * @param inFlight messages that workers hold
    */
-  void flushUnless(int readyLanes) {
-    if (isUrgent || steps.size() >= readyLanes) {
+  void flushIfDue(int ready, int inFlight) {
+    int count = steps.size();
+    if (isUrgent || count >= ready + (inFlight >= BUSY_MESSAGES ? inFlight : 0)) {
       flush();
+    } else if (count > 0 && count >= ready && !hasTimer) {
+      hasTimer = true;
+      List<Step> waiting = steps;
+      reign.later(
+          LINGER_MILLIS,
+          () -> {
+            if (steps == waiting) {
+              flush();
+            }
+          });
     }
   }
 
   void flush() {
     isUrgent = false;
+    hasTimer = false;
     if (steps.isEmpty()) {
       return;
     }
