@@ -172,7 +172,7 @@ public final class Relay {
   }
 
   /**
-   * Spreads the free slots over the shards that have work.
+   * Lends all free slots to the next shard that has work, so that their runs share frames.
    *
    * @param asking gets an answer even if no slot is free, so that it asks another worker
    */
@@ -182,14 +182,12 @@ public final class Relay {
     }
     int free =
         draining ? 0 : worker.getConcurrency() - links.stream().mapToInt(ShardLink::slots).sum();
-    int wanting = (int) links.stream().filter(ShardLink::hasWork).count();
     int first = nextLender;
     for (int i = 0; i < links.size(); i++) {
       ShardLink link = links.get((first + i) % links.size());
       if (link.hasWork() && free > 0) {
-        int slots = (free + wanting - 1) / wanting--;
-        link.lend(slots);
-        free -= slots;
+        link.lend(free);
+        free = 0;
         nextLender = (first + i + 1) % links.size();
       } else if (link == asking) {
         link.lend(0);
