@@ -355,9 +355,14 @@ class PermissionsTest {
     String key = cluster.key("acme", Action.FETCH);
     cluster.grant("sso:alice", ">", Action.MONITOR);
     publishAll(cluster.nodes.client(1), Stream.of("acme.orders", "rival.orders"));
+    Taker.create(
+        cluster.nodes.client(1), "rival", GroupSettings.newBuilder().addSubjects("rival.>"));
     for (String path :
         List.of(
             "/metrics",
+            "/api/group?name=rival",
+            "/api/dead-letters?group=rival",
+            "/api/dead-letter?group=rival&subject=rival.orders&id=1",
             "/api/overview",
             "/api/subscriptions",
             "/api/subject?subject=rival.orders",
