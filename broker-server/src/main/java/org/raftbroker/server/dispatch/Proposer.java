@@ -59,7 +59,7 @@ final class Proposer {
   }
 
   /**
-   * Proposes the steps, unless they should wait for more: a log entry costs as much as fifty steps.
+   * Proposes the steps, unless they should wait for more: a log entry costs far more than a step.
    * They wait while workers have more other lanes to turn to than a commit could free, and briefly
    * for the settlements of a busy group.
    *

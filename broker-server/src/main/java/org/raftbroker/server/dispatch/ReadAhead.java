@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 
 /**
- * Messages of a lane that were read before their turn, by rising id. One read of thirty small
- * messages costs less than five reads of one. Only touched on the dispatcher's thread.
+ * Messages of a lane that were read before their turn, by rising id. One scan of small messages is
+ * cheaper than a read for each. Only touched on the dispatcher's thread.
  */
 final class ReadAhead {
 
