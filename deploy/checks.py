@@ -271,6 +271,16 @@ def references(manifests):
         yield "not all objects are in one namespace"
 
 
+def images(manifests):
+    """Every image has a version, and all containers but Envoy use the node's image."""
+    for container in manifests.containers:
+        name, image = container["name"], container["image"]
+        if not re.search(r"(:(?!latest$)[\w.-]+|@sha256:\w+)$", image):
+            yield f"the image {image} of container {name} has no version, so Kubernetes would pull the latest"
+        if name != "envoy" and image != manifests.broker["image"]:
+            yield f"container {name} has the image {image}, the node has {manifests.broker['image']}"
+
+
 def selectors(manifests):
     """Every selector selects the nodes."""
     for obj in manifests.objects:
@@ -634,6 +644,8 @@ def breakages():
         ("a Service that does not exist", references, "no Service", lambda m: m.stateful_set["spec"].update(serviceName="a")),
         ("a mount without a volume", references, "no volume", lambda m: m.broker["volumeMounts"].append({"name": "other"})),
         ("an account of another namespace", references, "account", lambda m: m.one("RoleBinding")["subjects"][0].update(namespace="a")),
+        ("an image without a tag", images, "no version", lambda m: m.envoy.update(image="example:5000/envoy")),
+        ("containers of two versions", images, "the node has", lambda m: m.broker.update(image="raftbroker:other")),
         ("another selector", selectors, "selects", lambda m: service(m, "broker").update(selector={"a": "b"})),
         ("a Service for an unknown port", ports, "grcp", lambda m: service(m, "broker-peers")["ports"][0].update(targetPort="grcp")),
         ("a policy for an unknown port", ports, "port 1,", lambda m: policy_port(m).update(port=1)),
@@ -681,6 +693,7 @@ def main():
     checks = {
         schemas: (),
         references: (),
+        images: (),
         selectors: (),
         ports: (),
         paths: (),

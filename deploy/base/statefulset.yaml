@@ -65,6 +65,7 @@ spec:
         # name server may return the old one for a while. So wait for three correct answers in a row.
         - name: own-name
           image: raftbroker
+          imagePullPolicy: IfNotPresent
           command:
             - bash
             - -euc
@@ -98,6 +99,7 @@ spec:
       containers:
         - name: broker
           image: raftbroker
+          imagePullPolicy: IfNotPresent
           ports:
             - {name: grpc, containerPort: 9091}
             - {name: raft, containerPort: 9191}

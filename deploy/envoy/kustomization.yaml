@@ -23,6 +23,16 @@ configMapGenerator:
       - limits.yaml
       - global-limits.yaml
 
+# The base has set the tag of its image before this component adds a container.
+replacements:
+  - source:
+      kind: StatefulSet
+      fieldPath: spec.template.spec.containers.[name=broker].image
+    targets:
+      - select: {kind: StatefulSet}
+        fieldPaths:
+          - spec.template.spec.initContainers.[name=contract].image
+
 patches:
   - path: statefulset.yaml
   # Clients can reach only Envoy. Ports are given by number, because some network plugins do not know the names of a sidecar's ports.

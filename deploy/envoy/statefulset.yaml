@@ -9,6 +9,7 @@ spec:
         # Copies the compiled contract, which translates JSON, from the node's own image, so that both have the same version.
         - name: contract
           image: raftbroker
+          imagePullPolicy: IfNotPresent
           command: [cp, /opt/raftbroker/proto/raftbroker.protoset, /etc/envoy-contract/]
           resources:
             requests: {cpu: 10m, memory: 16Mi}
