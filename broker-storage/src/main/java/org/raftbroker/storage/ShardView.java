@@ -52,7 +52,8 @@ public interface ShardView extends GroupView {
   Changes.@Nullable SizeMark lastSizeMark(Subject subject, long fromId, long maxPublishedBytes);
 
   /**
-   * Returns unreadable messages that are still in the store, by subject, in order of first use.
+   * Returns unreadable messages that are still in the store, by subject, in order of first use. A
+   * subject that keeps no message is returned whole, and counts as one message without bytes.
    *
    * @param maxMessages stop there; the last run then ends before its subject's first id
    * @param maxBytes stop when the frames add up to this many bytes

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -333,12 +334,13 @@ public final class Applier {
   }
 
   private void removeUnreadable(int maxMessages) {
+    Map<Long, List<ExpiringMessage>> expiredByNumber =
+        expiredMessages.stream().collect(Collectors.groupingBy(ExpiringMessage::subjectNumber));
     for (RemovedRun run : view.unreadable(maxMessages, MAX_REMOVED_BYTES)) {
       long messages = run.messages();
       long bytes = run.bytes();
-      for (ExpiringMessage message : expiredMessages) {
-        boolean isInRun = run.fromId() <= message.id() && message.id() <= run.toId();
-        if (isInRun && message.subjectNumber() == run.subjectNumber()) {
+      for (ExpiringMessage message : expiredByNumber.getOrDefault(run.subjectNumber(), List.of())) {
+        if (run.fromId() <= message.id() && message.id() <= run.toId()) {
           messages--;
           bytes -= message.frameBytes();
         }

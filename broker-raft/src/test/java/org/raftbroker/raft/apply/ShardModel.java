@@ -82,7 +82,7 @@ final class ShardModel {
   }
 
   /** Messages that were already unreadable before the entry. */
-  private record Unreadable(long toId, List<Long> ids) {}
+  private record Unreadable(long toId, List<Long> ids, boolean isAll) {}
 
   /** The expiry of a message. It is kept until its time, even if the message is gone earlier. */
   private record Expiry(long millis, int subjectInOrder, long id) {}
@@ -131,7 +131,8 @@ final class ShardModel {
         (name, subject) -> {
           if (subject.removedId < subject.firstId - 1) {
             List<Long> ids = List.copyOf(subject.messages.headMap(subject.firstId).keySet());
-            unreadable.put(name, new Unreadable(subject.firstId - 1, ids));
+            unreadable.put(
+                name, new Unreadable(subject.firstId - 1, ids, subject.firstId > subject.head));
           }
         });
     boolean newcomer = false;
@@ -345,10 +346,10 @@ final class ShardModel {
     long left = maxRows;
     for (Map.Entry<Subject, Unreadable> each : unreadable.entrySet()) {
       List<Long> ids = each.getValue().ids;
-      int count = (int) Math.min(left, ids.size());
+      int count = each.getValue().isAll ? ids.size() : (int) Math.min(left, ids.size());
       long toId = count < ids.size() ? ids.get(count) - 1 : each.getValue().toId;
       if (left > 0) {
-        left -= Math.max(1, count);
+        left -= each.getValue().isAll ? 1 : Math.max(1, count);
         removals.add(
             () -> {
               SubjectModel subject = subject(each.getKey());

@@ -13,11 +13,15 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.StoreException;
 import org.rocksdb.Checkpoint;
 import org.rocksdb.ColumnFamilyHandle;
+import org.rocksdb.CompactRangeOptions;
+import org.rocksdb.FlushOptions;
+import org.rocksdb.Range;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.ReadTier;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
+import org.rocksdb.SizeApproximationFlag;
 import org.rocksdb.Slice;
 import org.rocksdb.Status;
 import org.rocksdb.WriteBatch;
@@ -45,6 +49,8 @@ final class Database implements AutoCloseable {
   private final Path directory;
   private final WriteOptions noWal = new WriteOptions().setDisableWAL(true).setNoSlowdown(true);
   private final ReadOptions fromMemory = new ReadOptions().setReadTier(ReadTier.BLOCK_CACHE_TIER);
+  private final CompactRangeOptions besideOthers =
+      new CompactRangeOptions().setExclusiveManualCompaction(false);
   private final ReentrantReadWriteLock open = new ReentrantReadWriteLock();
   private boolean closed;
 
@@ -241,6 +247,42 @@ final class Database implements AutoCloseable {
         });
   }
 
+  /** Writes what is in memory to files, and waits for that. */
+  void flush() {
+    whileOpen(
+        "flush",
+        () -> {
+          try (FlushOptions options = new FlushOptions().setWaitForFlush(true)) {
+            db.flush(options, families);
+            return true;
+          }
+        });
+  }
+
+  /** Merges the files of a range, which drops what was deleted. Closing the database ends it. */
+  void compact(ColumnFamilyHandle family, byte[] from, byte[] end) {
+    whileOpen(
+        "compact",
+        () -> {
+          db.compactRange(family, from, end, besideOthers);
+          return true;
+        });
+  }
+
+  /** Returns the bytes of a range in files, roughly. */
+  long bytes(ColumnFamilyHandle family, byte[] from, byte[] end) {
+    return whileOpen(
+        "measure",
+        () -> {
+          try (Slice lower = new Slice(from);
+              Slice upper = new Slice(end)) {
+            return db.getApproximateSizes(
+                    family, List.of(new Range(lower, upper)), SizeApproximationFlag.INCLUDE_FILES)[
+                0];
+          }
+        });
+  }
+
   /** Returns the bytes on disk, and those in memory that will be written to disk. */
   long bytes() {
     return whileOpen(
@@ -251,7 +293,10 @@ final class Database implements AutoCloseable {
   }
 
   @Override
-  public void close() {
+  public synchronized void close() {
+    if (!closed) {
+      besideOthers.setCanceled(true); // a compaction holds the lock, perhaps for minutes
+    }
     open.writeLock().lock();
     try {
       if (!closed) {
@@ -259,6 +304,7 @@ final class Database implements AutoCloseable {
         db.cancelAllBackgroundWork(true);
         fromMemory.close();
         noWal.close();
+        besideOthers.close();
         families.forEach(ColumnFamilyHandle::close);
         db.close();
       }

@@ -85,6 +85,28 @@ record GroupRows(Database db) {
     }
   }
 
+  /** Returns the bytes of the dead letters that changes will delete, roughly. */
+  long deletedBytes(GroupChanges changes) {
+    long bytes = 0;
+    for (Map.Entry<DeadLetterKey, Optional<DeadLetter>> changed :
+        changes.deadLetters().entrySet()) {
+      DeadLetterKey key = changed.getKey();
+      byte[] content =
+          changed.getValue().isPresent()
+              ? null
+              : db.get(deadKey(Rows.DEAD_CONTENT, key.groupId(), key.subject().name(), key.id()));
+      bytes += content == null ? 0 : content.length;
+    }
+    for (long groupId : changes.endedGroups()) {
+      bytes +=
+          db.bytes(
+              db.rows,
+              Rows.numbers(Rows.DEAD_CONTENT, groupId),
+              Rows.after(Rows.DEAD_CONTENT, groupId));
+    }
+    return bytes;
+  }
+
   private static void write(WriteBatch batch, byte[] key, Optional<MessageLite> value)
       throws RocksDBException {
     if (value.isPresent()) {

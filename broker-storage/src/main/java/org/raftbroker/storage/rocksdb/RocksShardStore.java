@@ -45,6 +45,9 @@ public final class RocksShardStore implements AutoCloseable {
    */
   private static final int MIN_RANGE_MESSAGES = 16;
 
+  /** The size marks of so many bytes of messages are deleted as a range, too. */
+  private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
+
   final Database db;
   private final RocksShardView view = new RocksShardView(this);
   private final RocksShardReader reader = new RocksShardReader(this);
@@ -55,6 +58,7 @@ public final class RocksShardStore implements AutoCloseable {
   final GroupRows groups;
   final CursorRows cursors;
   final Journal journal;
+  private final Garbage garbage;
   final Map<Long, OriginState> origins = new HashMap<>();
 
   // Only of subjects that have any. Filled when the store is opened, then by the apply thread.
@@ -83,6 +87,7 @@ public final class RocksShardStore implements AutoCloseable {
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
     this.position = value == null ? Position.START : Position.of(value);
     this.groups = new GroupRows(db);
+    this.garbage = new Garbage(db);
     this.cursors = new CursorRows(db, subjectBytes / 16);
     this.journal =
         new Journal(
@@ -128,12 +133,14 @@ public final class RocksShardStore implements AutoCloseable {
     // Before the messages leave the store: a reader that misses a message must learn that it is
     // archived. Everything else in a subject's new state becomes visible after the write.
     changes.archived().forEach(subjects::archived);
+    long deadLetterBytes = groups.deletedBytes(changes.groups());
     db.whileOpen(
         "write",
         () -> {
           put(changes);
           return changes;
         });
+    garbage.count(changes, deadLetterBytes);
     passOver(changes.expiredMessages(), changes.expiredKeys());
     // Before the states: a reader of a message must see the settings under which it was published.
     changes.retention().settings().forEach(this::remember);
@@ -327,7 +334,13 @@ public final class RocksShardStore implements AutoCloseable {
     } else if (run.messages() > 0) {
       deleteEach(batch, db.messages, Rows.MESSAGE, run);
     }
-    deleteEach(batch, db.rows, Rows.SIZE_MARK, run);
+    if (run.bytes() >= MIN_RANGE_MARKED_BYTES) {
+      batch.deleteRange(
+          Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.fromId()),
+          Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.toId() + 1));
+    } else {
+      deleteEach(batch, db.rows, Rows.SIZE_MARK, run);
+    }
   }
 
   /** Deletes rows one by one; there are few of them, even if the run of ids is long. */
@@ -412,6 +425,19 @@ public final class RocksShardStore implements AutoCloseable {
    */
   public void checkpoint(Path directory) {
     db.checkpoint(directory);
+  }
+
+  /**
+   * Frees the disk space of what was deleted, if the store has shrunk by some megabytes. Blocks
+   * while it rewrites files; entries are applied meanwhile. A checkpoint keeps the files that it
+   * links to. One thread at a time.
+   *
+   * @param urgent whether the disk is short of space: then also if the store has not shrunk, and
+   *     whatever it costs
+   * @return whether there was anything to do
+   */
+  public boolean compact(boolean urgent) {
+    return garbage.compact(urgent);
   }
 
   /** Returns the bytes on disk, roughly. */

@@ -119,6 +119,20 @@ final class RocksShardView extends RocksShardReader implements ShardView {
       if (messagesLeft <= 0 || bytesLeft <= 0) {
         break;
       }
+      SubjectState state = known.state();
+      if (state.firstId() > state.lastId()) {
+        // Nothing is kept, so the state has the sums, and no message must be read.
+        runs.add(
+            new Changes.RemovedRun(
+                known.subject(),
+                state.number(),
+                state.kept().removedId() + 1,
+                state.lastId(),
+                state.stored().messages(),
+                state.stored().bytes()));
+        messagesLeft--;
+        continue;
+      }
       Changes.RemovedRun run = unreadable(known, messagesLeft, bytesLeft);
       messagesLeft -= Math.max(1, run.messages());
       bytesLeft -= run.bytes();
