@@ -28,6 +28,7 @@ tests:
       - {series: 'broker_members{job="raftbroker", instance="n1:1", state="failed"}', values: '1x10'}
       - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '250x10'}
       - {series: 'broker_disk_total_bytes{job="raftbroker", instance="n1:1"}', values: '1000x10'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n1:1"}', values: '0x10'}
     promql_expr_test:
       - expr: job:up:count
         eval_time: 5m
@@ -768,6 +769,7 @@ tests:
     input_series:
       - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '40000-50x200'}
       - {series: 'broker_disk_total_bytes{job="raftbroker", instance="n1:1"}', values: '100000x200'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n1:1"}', values: '0x200'}
     alert_rule_test:
       - {alertname: RaftBrokerDiskFills, eval_time: 50m, exp_alerts: []}
       - alertname: RaftBrokerDiskFills
@@ -783,18 +785,22 @@ tests:
     input_series:
       - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '40000-10x200'}
       - {series: 'broker_disk_total_bytes{job="raftbroker", instance="n1:1"}', values: '100000x200'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n1:1"}', values: '0x200'}
       - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n2:1"}', values: '90000-100x200'}
       - {series: 'broker_disk_total_bytes{job="raftbroker", instance="n2:1"}', values: '100000x200'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n2:1"}', values: '0x200'}
       - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n3:1"}', values: '20000x200'}
       - {series: 'broker_disk_total_bytes{job="raftbroker", instance="n3:1"}', values: '100000x200'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n3:1"}', values: '0x200'}
     alert_rule_test:
       - {alertname: RaftBrokerDiskFills, eval_time: 3h, exp_alerts: []}
 
   - name: "RaftBrokerDiskAlmostFull: 5 % are free"
     interval: 1m
     input_series:
-      - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '50x20'}
+      - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '150x20'}
       - {series: 'broker_disk_total_bytes{job="raftbroker", instance="n1:1"}', values: '1000x20'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n1:1"}', values: '100x20'}
     alert_rule_test:
       - {alertname: RaftBrokerDiskAlmostFull, eval_time: 4m, exp_alerts: []}
       - alertname: RaftBrokerDiskAlmostFull
@@ -803,13 +809,14 @@ tests:
           - exp_labels: {severity: page, job: raftbroker, instance: "n1:1"}
             exp_annotations:
               summary: "The disk of n1:1 is almost full"
-              description: "5% are free. When the disk is full, all replicas on the node stop."
+              description: "5% are free above the reserve. At the reserve, publishes are refused."
               runbook: "docs/operations.md#the-disk-is-full"
   - name: "RaftBrokerDiskAlmostFull: 20 % are free"
     interval: 1m
     input_series:
-      - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '200x20'}
+      - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '300x20'}
       - {series: 'broker_disk_total_bytes{job="raftbroker", instance="n1:1"}', values: '1000x20'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n1:1"}', values: '100x20'}
     alert_rule_test:
       - {alertname: RaftBrokerDiskAlmostFull, eval_time: 15m, exp_alerts: []}
 

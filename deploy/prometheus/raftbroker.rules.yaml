@@ -15,8 +15,9 @@ groups:
         expr: count by (job) (up{job=~"raftbroker.*"})
       - record: job_state:broker_members:max
         expr: max by (job, state) (broker_members)
+      # The part of the disk that publishes can still use.
       - record: job_instance:broker_disk_free_bytes:ratio
-        expr: broker_disk_free_bytes / broker_disk_total_bytes
+        expr: clamp_min(broker_disk_free_bytes - broker_disk_reserve_bytes, 0) / broker_disk_total_bytes
 
       # Shards
       - record: job_instance:broker_shard_leader:sum
@@ -273,7 +274,7 @@ groups:
         expr: >-
           sum by (job, reason) (
             job_code_reason:broker_errors:rate5m{
-              reason=~"NO_QUORUM|SHARD_STOPPED|BACKLOG_FULL|ARCHIVE_UNAVAILABLE|ARCHIVE_NOT_OPEN"}
+              reason=~"NO_QUORUM|SHARD_STOPPED|DISK_FULL|BACKLOG_FULL|ARCHIVE_UNAVAILABLE|ARCHIVE_NOT_OPEN"}
           ) > 0.1
         for: 5m
         labels:
@@ -371,7 +372,7 @@ groups:
       - alert: RaftBrokerDiskFills
         expr: >-
           (job_instance:broker_disk_free_bytes:ratio < 0.5)
-          and (predict_linear(broker_disk_free_bytes[6h], 24 * 3600) < 0)
+          and (predict_linear(broker_disk_free_bytes[6h], 24 * 3600) < broker_disk_reserve_bytes)
         for: 1h
         labels:
           severity: ticket
@@ -386,7 +387,7 @@ groups:
           severity: page
         annotations:
           summary: The disk of {{ $labels.instance }} is almost full
-          description: "{{ $value | humanizePercentage }} are free. When the disk is full, all replicas on the node stop."
+          description: "{{ $value | humanizePercentage }} are free above the reserve. At the reserve, publishes are refused."
           runbook: docs/operations.md#the-disk-is-full
       # An eighth of the default of archive.maxBacklogBytes.
       - alert: RaftBrokerBacklogGrows

@@ -107,6 +107,10 @@ final class ArchitectureTest {
   static final ArchRule placement =
       mayKnow("raft.placement", ours("message"), PROTOBUF, "org.raftbroker.proto.cluster");
 
+  @ArchTest
+  static final ArchRule health =
+      mayKnow("raft.health", PROTOBUF, LOGGING, "org.raftbroker.proto.cluster");
+
   @ArchTest static final ArchRule rpc = mayKnow("raft.rpc", LOGGING, "javax.net.ssl..");
 
   @ArchTest
@@ -169,6 +173,8 @@ final class ArchitectureTest {
   static final ArchRule ratis =
       mayKnow(
           "raft.ratis",
+          ours("raft.health"),
+          "org.raftbroker.proto.cluster",
           ours("raft.placement"),
           ours("group"),
           ADMIN_CONTRACT,
@@ -457,6 +463,7 @@ final class ArchitectureTest {
           ours("storage.postgres"),
           ours("raft"),
           ours("raft.archive"),
+          ours("raft.health"),
           ours("raft.ratis"),
           ours("server.membership"),
           ours("server.membership.jgroups"),
@@ -510,6 +517,7 @@ final class ArchitectureTest {
                       "raft.apply",
                       "raft",
                       "raft.placement",
+                      "raft.health",
                       "raft.rpc",
                       "raft.ratis",
                       "raft.archive",

@@ -49,8 +49,11 @@ final class ClusterProblems {
       }
       // A new or drained member has no replicas and should have none, so it need not be ready.
       boolean needed = !view.isPlaced() || !view.wantedAt(id).isEmpty();
+      String why = String.join("; ", member.description().getProblemsList());
       if (!member.description().getReady() && needed) {
-        problems.add("member " + id + " is not ready: starting, draining or without a replica");
+        problems.add("member " + id + " is not ready" + (why.isEmpty() ? "" : ": " + why));
+      } else if (member.description().getReady() && !why.isEmpty()) {
+        problems.add("member " + id + ": " + why);
       }
       if (!member.description().getNodeId().equals(id)) {
         problems.add(

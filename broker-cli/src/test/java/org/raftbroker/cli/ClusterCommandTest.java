@@ -174,7 +174,7 @@ class ClusterCommandTest {
 
     assertThat(ctl("cluster").lines())
         .contains(
-            "  member n1 is not ready: starting, draining or without a replica",
+            "  member n1 is not ready",
             "  shard 0 has no leader among the members that answered",
             "  shard 1 at n1 is 10001 entries behind",
             "  shard 1 at n3 is quarantined: checksum of log segment 3");

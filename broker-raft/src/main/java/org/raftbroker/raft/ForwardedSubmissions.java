@@ -10,7 +10,7 @@ public interface ForwardedSubmissions {
   /**
    * Appends submissions of another node to the shard's log. Any thread; never blocks.
    *
-   * @param submissions may be empty, to ask only whether this node leads
+   * @param submissions may be empty, to ask only whether this node leads and accepts publishes
    * @return one outcome for each submission; fails if this node does not lead the shard or could
    *     not commit, with {@link NotLeaderException} if it knows the leader. The sender then retries
    */

@@ -155,13 +155,14 @@ final class GroupCommit {
 
   private BrokerException leaderless() {
     String problem = leaders.problem();
+    String own = leaders.ownProblem();
     return problem == null
         ? new BrokerException(
             Reason.NO_QUORUM,
             String.format(
                 "shard %s has had no leader for %s ms: too few of its replicas are up or reachable"
-                    + " from this node; retry later",
-                shard, leaders.leaderlessMillis()))
+                    + " from this node%s; retry later",
+                shard, leaders.leaderlessMillis(), own == null ? "" : "; here, " + own))
         : new BrokerException(Reason.SHARD_STOPPED, problem);
   }
 
@@ -245,17 +246,18 @@ final class GroupCommit {
     flight.oldestAtAttempt = flight == flights.peek();
     if (leaders.leads()) {
       flight.underWay = true;
-      flight.attempts++;
-      attempts.add(new Attempt(flight, entries.add(flight.batch.submission)));
+      flight.sentTo = shared.selfId();
+      attempts.add(new Attempt(flight, ++flight.attempts, entries.add(flight.batch.submission)));
       return;
     }
     String leader = leaders.leaderId();
     if (leader != null && !leader.equals(shared.selfId())) {
       flight.underWay = true;
-      flight.attempts++;
+      flight.sentTo = leader;
       attempts.add(
           new Attempt(
               flight,
+              ++flight.attempts,
               leaders
                   .forward(leader, List.of(flight.batch.submission))
                   .thenApply(outcomes -> outcomes.get(0))));
@@ -266,22 +268,23 @@ final class GroupCommit {
 
   private void follow(Attempt attempt) {
     var unused =
-        attempt.outcome.whenComplete(
-            (outcome, failure) -> finish(attempt.flight, outcome, failure));
+        attempt.outcome.whenComplete((outcome, failure) -> finish(attempt, outcome, failure));
   }
 
   // -- outcomes
 
-  private void finish(Flight flight, @Nullable Outcome outcome, @Nullable Throwable failure) {
+  private void finish(Attempt attempt, @Nullable Outcome outcome, @Nullable Throwable failure) {
+    Flight flight = attempt.flight;
     List<Flight> done = List.of();
     List<Attempt> attempts = List.of();
     BrokerException lost = null;
     synchronized (this) {
-      flight.underWay = false;
-      if (!flights.contains(flight)) {
-        return; // already given up
+      boolean isApplied = outcome != null && outcome.isApplied();
+      if (!flights.contains(flight) || (!isApplied && attempt.number < flight.attempts)) {
+        return; // already answered or given up, or on its way to the next leader
       }
-      if (outcome != null && outcome.isApplied()) {
+      flight.underWay = false;
+      if (isApplied) {
         flights.remove(flight);
         linger.answered(
             flight.batch.submission.command().messageCount(), queuedMessages, flight.startNanos);
@@ -383,12 +386,24 @@ final class GroupCommit {
         queuedBytes -= next.bytes;
         pendingBytes -= next.bytes;
       }
+      followNewLeader();
       attempts = sendWhatMayGo();
       tickLater();
     }
     givenUp.forEach(flight -> flight.batch.answer(null, reason));
     refused.forEach(request -> request.outcome.completeExceptionally(reason));
     attempts.forEach(this::follow);
+  }
+
+  /** Stops waiting for a replaced leader, which may never answer. */
+  private void followNewLeader() {
+    String leader = flights.isEmpty() ? null : leaders.leaderHint();
+    for (Flight flight : flights) {
+      if (flight.underWay && leader != null && !leader.equals(flight.sentTo)) {
+        flight.underWay = false;
+        retryLater();
+      }
+    }
   }
 
   private BrokerException timedOut() {
@@ -463,6 +478,7 @@ final class GroupCommit {
     boolean underWay;
     boolean oldestAtAttempt;
     int attempts;
+    @Nullable String sentTo;
     @Nullable Outcome outcome;
     final long startNanos = System.nanoTime();
 
@@ -471,5 +487,5 @@ final class GroupCommit {
     }
   }
 
-  private record Attempt(Flight flight, CompletableFuture<Outcome> outcome) {}
+  private record Attempt(Flight flight, int number, CompletableFuture<Outcome> outcome) {}
 }

@@ -2,6 +2,7 @@ package org.raftbroker.raft;
 
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -9,6 +10,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
@@ -33,6 +36,7 @@ final class LeaderSearch {
   private final BooleanSupplier serves;
   private final ReplicatedShard.Shared shared;
   private final LongSupplier nanoClock;
+  final LeaderContact contact;
 
   // Guarded by "this".
   private @Nullable String leader;
@@ -45,6 +49,7 @@ final class LeaderSearch {
   // When the last replica was added to "denied"; 0 while some replica is not in it.
   private long leaderlessSinceNanos;
   private long lastAskedAllNanos;
+  private @Nullable String adopted;
 
   /**
    * @param own the log of this node's replica, which may not exist
@@ -60,6 +65,7 @@ final class LeaderSearch {
     this.serves = serves;
     this.shared = shared;
     this.nanoClock = nanoClock;
+    this.contact = new LeaderContact(nanoClock);
     this.lastAskedAllNanos = nanoClock.getAsLong() - ASK_ALL_NANOS;
   }
 
@@ -121,8 +127,62 @@ final class LeaderSearch {
         .whenComplete((outcomes, failure) -> learn(memberId, failure));
   }
 
+  /** Asks the leader whether it accepts publishes, unless it was asked within the period. */
+  void probe(long periodMillis) {
+    if (!contact.beginProbe(periodMillis)) {
+      return;
+    }
+    String member = leaderId();
+    if (relies() && adopt(member)) {
+      contact.reset(); // or a new leader would be blamed for the silence of the old one
+    }
+    if (member == null || member.equals(shared.selfId())) {
+      contact.reset();
+      contact.endProbe(null);
+      return;
+    }
+    var unused =
+        forward(member, List.of())
+            .whenComplete(
+                (none, failure) ->
+                    contact.endProbe(
+                        isDiskFull(failure)
+                            ? BrokerException.of(failure, Reason.DISK_FULL)
+                            : null));
+  }
+
+  /** Returns for how long the leader has answered no probe; 0 if it is too new for that. */
+  long silentMillis() {
+    boolean relies = relies();
+    String ownLeader = own.leaderId();
+    synchronized (this) {
+      if (relies && !Objects.equals(ownLeader, adopted)) {
+        return 0;
+      }
+    }
+    return contact.silentMillis();
+  }
+
+  /**
+   * Takes over what this node's replica knows, so that a search starts from there once the replica
+   * stops serving. Returns whether the leader is a new one.
+   */
+  private synchronized boolean adopt(@Nullable String ownLeader) {
+    boolean isNew = !Objects.equals(ownLeader, adopted);
+    adopted = ownLeader;
+    leader = shared.selfId().equals(ownLeader) ? null : ownLeader;
+    denied.clear();
+    leaderlessSinceNanos = 0;
+    return isNew;
+  }
+
+  private static boolean isDiskFull(@Nullable Throwable failure) {
+    return failure != null && BrokerException.reasonOf(failure) == Reason.DISK_FULL;
+  }
+
   private synchronized void learn(String memberId, @Nullable Throwable failure) {
-    if (failure == null) {
+    if (failure == null || isDiskFull(failure)) {
+      contact.reset();
       leader = memberId;
       denied.clear();
       leaderlessSinceNanos = 0;
@@ -175,6 +235,11 @@ final class LeaderSearch {
     for (String other : others()) {
       var unused = forward(other, List.of());
     }
+  }
+
+  /** Returns why this node's replica is out of service; null if it is not. */
+  @Nullable String ownProblem() {
+    return own.problem();
   }
 
   /** Returns why this node's replica is out of service; null if others exist, or if it is not. */

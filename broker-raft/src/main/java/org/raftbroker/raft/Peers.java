@@ -12,7 +12,8 @@ public interface Peers {
    * order. Never completes the future of an earlier call on the calling thread, because the caller
    * holds a lock.
    *
-   * @param submissions may be empty, to ask only whether the member leads
+   * @param submissions may be empty, to ask only whether the member leads; a leader that refuses
+   *     publishes then fails with that refusal, {@code DISK_FULL}
    * @return one outcome for each submission; fails with {@link NotLeaderException} if the member
    *     does not lead but knows the leader, and with any other exception if it knows no leader, is
    *     unreachable, refuses, or the connection breaks. After a failure, the submissions may or may

@@ -8,7 +8,7 @@ import org.raftbroker.storage.ArchiveState;
  *
  * @param leaderId the member that leads; null while unknown
  * @param commitIndex index of a log entry, not of a message; like the other indexes -1 if none
- * @param problem why the replica is out of service; null if it is in service
+ * @param problem why the replica is out of service or cannot keep up; else null
  */
 public record ReplicaStatus(
     int shard,

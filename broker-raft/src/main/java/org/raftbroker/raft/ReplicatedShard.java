@@ -1,5 +1,6 @@
 package org.raftbroker.raft;
 
+import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -38,8 +39,13 @@ public final class ReplicatedShard implements Shard {
   /** Most subjects whose settings are remembered while this node has no replica that serves. */
   private static final int MAX_SETTINGS = 10_000;
 
+  /** While clients publish, a node learns this soon that the disks are full, or have room. */
+  private static final long BUSY_PROBE_MILLIS = 100;
+
+  private static final long IDLE_PROBE_MILLIS = 900;
+
   private final int number;
-  private final String selfId;
+  private final Shared shared;
   private final ReplicatedLog log;
   private final LeaderSearch leaders;
   private final ShardReader reader;
@@ -58,6 +64,15 @@ public final class ReplicatedShard implements Shard {
     boolean serves();
 
     ReplicaStatus status();
+
+    /** Returns why the replica cannot keep up although its data is intact; else null. */
+    @Nullable String impairment();
+
+    /**
+     * Returns the refusal for publishes that the disks of the shard call for; null if they have
+     * room. A replica that does not lead knows only its own disk.
+     */
+    @Nullable BrokerException diskFull();
 
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
   }
@@ -79,12 +94,17 @@ public final class ReplicatedShard implements Shard {
       LongSupplier clockMillis,
       long leaderlessPatienceMillis,
       @Nullable SharedArchive archive,
-      ReplicaDirectory directory) {}
+      ReplicaDirectory directory) {
+    /** Returns how long work may make no progress before that counts as a failure. */
+    public long stallMillis() {
+      return leaderlessPatienceMillis * 4 / 5;
+    }
+  }
 
   public ReplicatedShard(
       int number, ReplicatedLog log, ShardReader reader, Replica replica, Shared shared) {
     this.number = number;
-    this.selfId = shared.selfId;
+    this.shared = shared;
     this.log = log;
     this.reader = reader;
     this.replica = replica;
@@ -129,8 +149,48 @@ public final class ReplicatedShard implements Shard {
 
   /** Returns why no ids are given out now; null if they are. */
   private @Nullable BrokerException refusal() {
-    BrokerException notOpen = notOpen();
-    return archive == null || notOpen != null ? notOpen : archive.full(number, appliedState());
+    BrokerException refusal = notOpen();
+    if (refusal == null && archive != null) {
+      refusal = archive.full(number, appliedState());
+    }
+    if (refusal == null && !leaders.leads()) {
+      leaders.probe(BUSY_PROBE_MILLIS);
+    }
+    return refusal == null ? diskFull() : refusal;
+  }
+
+  /** Returns why the disks leave no room for publishes; null if they do, as far as is known. */
+  public @Nullable BrokerException diskFull() {
+    return leaders.leads() || leaders.leaderHint() == null
+        ? replica.diskFull()
+        : leaders.contact.refusal();
+  }
+
+  /** Asks the leader whether it would accept a publish of this node. Call it regularly. */
+  public void probeLeader() {
+    leaders.probe(IDLE_PROBE_MILLIS);
+  }
+
+  /** Returns whether the leader answers this node's probes within {@link Shared#stallMillis}. */
+  public boolean reachesLeader() {
+    return leaders.leads() || leaders.silentMillis() < shared.stallMillis();
+  }
+
+  /**
+   * Returns why clients are better served by another node, although the replica is in service and a
+   * leader may be known; else null. Touches no disk.
+   */
+  public @Nullable String impairment() {
+    String own = replica.impairment();
+    return own != null || reachesLeader() || leaders.leaderHint() == null
+        ? own
+        : "has a leader that does not answer this node on its gRPC port";
+  }
+
+  /** Writes an entry that changes nothing. */
+  public CompletableFuture<Long> writeEmptyEntry() {
+    long noVersion = -1;
+    return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
   /**
@@ -162,6 +222,10 @@ public final class ReplicatedShard implements Shard {
     if (!leaders.leads()) {
       return CompletableFuture.failedFuture(notLeading());
     }
+    BrokerException diskFull = submissions.isEmpty() ? replica.diskFull() : null;
+    if (diskFull != null) {
+      return CompletableFuture.failedFuture(diskFull);
+    }
     if (archive != null && !state().open() && !areOfTheClusterMap(submissions)) {
       return CompletableFuture.failedFuture(
           new IllegalStateException("shard " + number + " does not give out ids yet"));
@@ -176,7 +240,7 @@ public final class ReplicatedShard implements Shard {
   private RuntimeException notLeading() {
     // Without a replica, this is the last leader that it heard of; the asking node may know none.
     String leader = leaders.leaderHint();
-    return leader == null || leader.equals(selfId)
+    return leader == null || leader.equals(shared.selfId)
         ? new IllegalStateException("shard " + number + " is not led by this node")
         : new NotLeaderException(number, leader);
   }

@@ -25,9 +25,9 @@ import org.raftbroker.storage.StoreException;
  * shard (its apply thread, or that of a peer connection), which dependent actions must not block.
  *
  * <p>Failures are {@link BrokerException}s: {@link Reason#NO_QUORUM} (a publish may or may not have
- * been applied), {@link Reason#TOO_MANY_PENDING}, {@link Reason#SHUTTING_DOWN}, {@link
- * Reason#SHARD_STOPPED}, and with an archive also {@link Reason#ARCHIVE_NOT_OPEN} and {@link
- * Reason#BACKLOG_FULL}.
+ * been applied), {@link Reason#TOO_MANY_PENDING}, {@link Reason#DISK_FULL}, {@link
+ * Reason#SHUTTING_DOWN}, {@link Reason#SHARD_STOPPED}, and with an archive also {@link
+ * Reason#ARCHIVE_NOT_OPEN} and {@link Reason#BACKLOG_FULL}.
  */
 public interface Shard extends ShardQueries {
   /** Returns the shard's number, from 0 to the number of shards - 1. */

@@ -14,6 +14,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
@@ -165,6 +167,58 @@ final class LeaderSearchTest {
     own.problem = "damaged";
 
     assertThat(search.problem()).isNull();
+  }
+
+  @Test
+  void aLeaderWithFullDisksIsReachedAndItsRefusalRemembered() {
+    BrokerException full = new BrokerException(Reason.DISK_FULL, "no room");
+    refusalByMember.put("n1", full);
+
+    search.probe(100);
+    passMillis(100);
+
+    assertThat(search.knownLeader()).isEqualTo("n1");
+    assertThat(search.silentMillis()).isZero();
+    assertThat(search.contact.refusal()).isSameAs(full);
+
+    refusalByMember.clear();
+    search.probe(100);
+    assertThat(search.contact.refusal()).isNull();
+  }
+
+  @Test
+  void silenceCountsFromTheFirstProbeThatALeaderDidNotAnswer() {
+    serves = true;
+    own.leader = "n1";
+    search.probe(100);
+    refuseAll();
+
+    for (int i = 0; i < 3; i++) {
+      passMillis(100);
+      search.probe(100);
+    }
+    assertThat(search.silentMillis()).isEqualTo(200);
+
+    own.leader = "n2";
+    assertThat(search.silentMillis()).isZero();
+    passMillis(100);
+    search.probe(100);
+    assertThat(search.silentMillis()).isZero();
+  }
+
+  /** Otherwise a leader that stalls would say that the shard has had none since its start. */
+  @Test
+  void probesThatFailedWhileTheReplicaServedDoNotCountAfterwards() {
+    serves = true;
+    refuseAll();
+    replicas.forEach(this::send);
+    own.leader = "n4";
+    passMillis(60_000);
+    search.probe(100);
+
+    serves = false;
+
+    assertThat(search.leaderlessMillis()).isZero();
   }
 
   private void refuseAll() {

@@ -21,6 +21,7 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.ratis.DataDirectory;
 import org.raftbroker.raft.ratis.RatisNode;
 import org.raftbroker.server.cluster.ClusterClock;
@@ -128,7 +129,12 @@ public final class BrokerNode {
     NodeCertificates certificates = own.certificates();
     DataDirectory data =
         DataDirectory.open(
-            config.node().dataDir(), cluster.name(), self.id(), cluster.shards(), archived);
+            config.node().dataDir(),
+            cluster.name(),
+            self.id(),
+            cluster.shards(),
+            archived,
+            config.disk());
     CurrentMap map = new CurrentMap(ControlPlane.firstMap(config));
     membership = MembershipProvider.of(config, self.withDisk(data.disk()), own, map);
     PeerCredentials credentials =
@@ -136,7 +142,13 @@ public final class BrokerNode {
             own, "cluster.shards: %s, archive.enabled: %s".formatted(cluster.shards(), archived));
     loops = new EventLoops(Math.min(256, Runtime.getRuntime().availableProcessors()));
     RocksStores.loadLibrary(config.node().dataDir());
-    stores = new RocksStores(config.store(), cluster.shards());
+    DiskBudget budget = data.budget();
+    stores =
+        new RocksStores(
+            config.store(),
+            cluster.shards(),
+            budget.logBytes(cluster.shards()),
+            budget.mergeBytes());
     sharedStorage = archived ? new SharedStorage(config) : null;
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
@@ -208,6 +220,7 @@ public final class BrokerNode {
             security.quotas,
             delivery,
             () -> readiness().ready(),
+            () -> readiness().reasons(),
             metrics::activity);
     grpc =
         new GrpcServer(
@@ -237,7 +250,7 @@ public final class BrokerNode {
     metrics.watch(dispatchers);
     metrics.watchPatterns(wildcards::subscriptions);
     metrics.watch(membership);
-    metrics.watch(config.node().dataDir());
+    metrics.watch(config.node().dataDir(), budget.reserveBytes());
     metrics.watchClock(clock::skewMillis);
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
@@ -360,8 +373,9 @@ public final class BrokerNode {
     if (wrongClock != null) {
       reasons.add(wrongClock);
     }
-    for (Shard shard : ratis.shards().all()) {
-      String problem = problem(shard.status());
+    for (ReplicatedShard shard : ratis.replicatedShards()) {
+      String impairment = shard.impairment(); // first, because a status may wait for the disk
+      String problem = impairment != null ? impairment : problem(shard.status());
       if (problem != null) {
         reasons.add("shard " + shard.number() + " " + problem);
       }
@@ -370,6 +384,13 @@ public final class BrokerNode {
       reasons.add("shard " + behind + " is catching up after the start");
     }
     boolean ready = reasons.isEmpty();
+    // Full disks leave a node ready, so that workers, readers and purges still reach it.
+    for (ReplicatedShard shard : ratis.replicatedShards()) {
+      BrokerException full = shard.diskFull();
+      if (full != null) {
+        reasons.add("shard " + shard.number() + " refuses publishes: " + full.getMessage());
+      }
+    }
     if (sharedStorage != null) {
       reasons.addAll(sharedStorage.problems());
     }

@@ -20,6 +20,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -65,7 +66,7 @@ public final class LeaderOfOne
   private volatile boolean hasMajority = true;
 
   public LeaderOfOne(Path directory, long journalBytes) {
-    stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes);
+    stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
     store = stores.open(directory);
     shard =
         new ReplicatedShard(
@@ -172,6 +173,16 @@ public final class LeaderOfOne
 
   @Override
   public @Nullable String problem() {
+    return null;
+  }
+
+  @Override
+  public @Nullable String impairment() {
+    return null;
+  }
+
+  @Override
+  public @Nullable BrokerException diskFull() {
     return null;
   }
 

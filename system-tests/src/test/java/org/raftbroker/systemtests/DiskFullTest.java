@@ -1,86 +1,142 @@
 package org.raftbroker.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.awaitility.Awaitility.await;
+import static org.raftbroker.proto.Settlement.Action.DONE;
 
+import com.google.protobuf.ByteString;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
-import java.util.stream.IntStream;
-import org.awaitility.Awaitility;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
-import org.raftbroker.proto.admin.Replica;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** The disk of one node is full, and later has free space again. */
+/** Disks fill, with messages or with the files of another program. No node is restarted. */
 @Tag("system")
 class DiskFullTest {
   private static final Duration BOUND = Duration.ofMinutes(2);
-  private static final int SMALL = 3;
+  private static final int MIB = 1 << 20;
+  private static final int DISK_MIB = 400;
+  private static final List<Integer> NODES = List.of(1, 2, 3);
 
   @TempDir Path directory;
-  @TempDir Path smallDisk;
   @RegisterExtension final OwnCluster own = new OwnCluster();
-  private boolean mounted;
+  @RegisterExtension final SmallDisks disks = new SmallDisks();
+  private final Random random = new Random(1);
 
-  @BeforeEach
-  void mountASmallDisk() {
-    assumeTrue("root".equals(System.getProperty("user.name")), "skipped: needs root");
-    Command.run(List.of("mount", "-t", "tmpfs", "-o", "size=96m", "tmpfs", smallDisk.toString()));
-    mounted = true;
+  /** In the past, all replicas stopped together, and no purge could be committed. */
+  @Test
+  void fullDisksRefuseOnlyPublishesUntilAPurgeFreesThem() throws InterruptedException {
+    LocalCluster cluster = start();
+    Taker.create(cluster.client(1), "jobs", GroupSettings.newBuilder().addSubjects("jobs.>"));
+    cluster.client(1).publish("jobs.1", "waits");
+    long emptyBytes = disks.freeBytes(1);
+
+    for (int n : NODES) {
+      Refusal refusal = Refusal.of(() -> publishLarge(cluster.client(n), DISK_MIB));
+      assertThat(refusal.code()).as("%s", refusal).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
+      assertThat(refusal.reason()).isEqualTo("DISK_FULL");
+      assertThat(refusal.message()).contains("bytes free", "purge");
+      assertThat(refusal.hasRetryInfo()).isTrue();
+      assertThat(cluster.node(n).httpStatus("/readyz")).isEqualTo(200);
+    }
+    try (Taker worker = new Taker(cluster.client(2), "jobs", 1)) {
+      assertThat(worker.settle(cluster.client(3), worker.next(), DONE)).isEmpty();
+    }
+    purge(cluster.client(2));
+
+    // Without the ballast, which may have been incomplete at first.
+    await()
+        .atMost(BOUND)
+        .until(() -> NODES.stream().allMatch(n -> disks.freeBytes(n) > emptyBytes - 50 * MIB));
+    awaitPublishes(cluster);
+
+    publishLarge(cluster.client(1), 120);
+    NODES.forEach(n -> disks.fill(n, 0));
+    await()
+        .atMost(BOUND)
+        .ignoreException(StatusRuntimeException.class) // until the ballast is gone
+        .untilAsserted(() -> purge(cluster.client(3)));
+    awaitPublishes(cluster);
   }
 
   @Test
-  void nodeWithoutRoomStopsItsShardsTheOthersGoOnAndItComesBack(TestReporter reporter)
+  void theOthersGoOnWithoutAFullDiskWhoseNodeReturnsByItself(TestReporter reporter)
       throws InterruptedException, IOException {
-    Path small = Files.createDirectories(smallDisk.resolve("data"));
-    LocalCluster cluster =
-        own.start(
-            ClusterSpec.DEFAULT,
-            directory,
-            place -> place.id().equals("n" + SMALL) ? place.withDataDirectory(small) : place);
-    LoadPlan large = LoadPlan.mixed("disk-full").withBodyBytes(100_000);
-    try (Load load = Load.start(large, cluster.clients(), 7)) {
-      Awaitility.await("a shard without room")
-          .atMost(BOUND)
-          .until(() -> problem(cluster).isPresent());
-      assertThat(problem(cluster).orElseThrow()).contains("No space left");
+    LocalCluster cluster = start();
+    int full = cluster.leaderOf(0);
+    NodeClient other = cluster.client(full % 3 + 1);
+    publishLarge(other, 110);
+
+    disks.fill(full, 30 * MIB);
+    await()
+        .atMost(BOUND)
+        .until(() -> cluster.node(full).readiness().contains("disk is nearly full"));
+    assertThat(cluster.leaderOf(0)).isNotEqualTo(full);
+    publishLarge(other, 30);
+    assertThat(disks.freeBytes(full)).as("it is sent nothing more").isGreaterThan(5L * MIB);
+
+    purge(other);
+    await().atMost(BOUND).until(() -> disks.freeBytes(full) > 110L * MIB);
+    cluster.awaitWhole();
+
+    try (Load load =
+        Load.start(LoadPlan.mixed("disk-full").withBodyBytes(20_000), cluster.clients(), 7)) {
       load.awaitAcknowledged(100, BOUND);
-      assertThat(cluster.node(SMALL).isRunning()).isTrue();
-
-      Command.run(List.of("mount", "-o", "remount,size=2g", smallDisk.toString()));
+      disks.fill(full, 0);
+      load.awaitAcknowledged(300, BOUND);
+      disks.unfill(full);
       cluster.awaitWhole();
-
       load.awaitAcknowledged(100, BOUND);
       Ending.good(load, reporter);
-      assertThat(problem(cluster)).isEmpty();
     }
   }
 
-  private static Optional<String> problem(LocalCluster cluster) {
-    return IntStream.range(0, cluster.shards())
-        .mapToObj(shard -> cluster.replica(SMALL, shard).map(Replica::getProblem).orElse(""))
-        .filter(problem -> !problem.isEmpty())
-        .findFirst();
+  private LocalCluster start() {
+    return own.start(
+        new ClusterSpec(3, 1, ""), directory, place -> disks.onOwnDisk(place, DISK_MIB));
   }
 
-  @AfterEach
-  void unmount() {
-    if (mounted) {
-      // Lazily, because the nodes of a failed test end later than this method.
-      Command.run(List.of("umount", "--lazy", smallDisk.toString()));
+  private int publishLarge(NodeClient node, int mebibytes) {
+    byte[] body = new byte[MIB];
+    for (int i = 0; i < mebibytes; i++) {
+      random.nextBytes(body);
+      var unused =
+          node.broker(BOUND)
+              .publish(
+                  PublishRequest.newBuilder()
+                      .setSubject("large")
+                      .setBody(ByteString.copyFrom(body))
+                      .build());
     }
+    return mebibytes;
+  }
+
+  private static void purge(NodeClient node) {
+    var unused =
+        node.admin(BOUND)
+            .purgeSubject(PurgeSubjectRequest.newBuilder().setSubject("large").build());
+  }
+
+  private static void awaitPublishes(LocalCluster cluster) {
+    await()
+        .atMost(BOUND)
+        .ignoreException(StatusRuntimeException.class)
+        .untilAsserted(() -> cluster.clients().forEach(node -> node.publish("small", "again")));
   }
 }

@@ -9,6 +9,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Properties;
 import java.util.UUID;
+import org.raftbroker.raft.health.Disk;
+import org.raftbroker.raft.health.DiskBudget;
+import org.raftbroker.raft.health.DiskConfig;
 
 /**
  * All files that a node keeps on disk. One process uses the directory at a time. It belongs to one
@@ -22,6 +25,7 @@ import java.util.UUID;
  * store/N/1          shard N's store (RocksDB); 2, 3, … after as many snapshots were installed
  * term/N            the highest term in which shard N's replica voted
  * quarantine/N      that shard N is damaged or new here, and how far its arrival has come
+ * probe, ballast    see {@link Disk}
  * librocksdbjni…    RocksDB's native library, unpacked at each start
  * </pre>
  */
@@ -30,9 +34,11 @@ public final class DataDirectory implements AutoCloseable {
 
   private final Path root;
   private final FileChannel lockFile;
-  private final String disk;
+  private final String name;
+  final Disk disk;
 
-  private DataDirectory(Path root, FileChannel lockFile, String disk) {
+  private DataDirectory(Path root, FileChannel lockFile, String name, Disk disk) {
+    this.name = name;
     this.root = root;
     this.lockFile = lockFile;
     this.disk = disk;
@@ -46,7 +52,8 @@ public final class DataDirectory implements AutoCloseable {
    *     says what to do
    */
   public static DataDirectory open(
-      Path root, String cluster, String nodeId, int shards, boolean archive) throws IOException {
+      Path root, String cluster, String nodeId, int shards, boolean archive, DiskConfig disk)
+      throws IOException {
     Files.createDirectories(root);
     FileChannel lockFile = lock(root);
     try {
@@ -68,7 +75,8 @@ public final class DataDirectory implements AutoCloseable {
         wanted.setProperty(DISK, UUID.randomUUID().toString());
         Durable.write(file, wanted, "The owner of this data. Do not edit.");
       }
-      return new DataDirectory(root, lockFile, wanted.getProperty(DISK));
+      return new DataDirectory(
+          root, lockFile, wanted.getProperty(DISK), new Disk(root, disk, RatisNode.daemon("disk")));
     } catch (IOException | RuntimeException e) {
       lockFile.close();
       throw e;
@@ -110,7 +118,12 @@ public final class DataDirectory implements AutoCloseable {
 
   /** Returns the directory's random name; a node that lost its disk returns with another one. */
   public String disk() {
-    return disk;
+    return name;
+  }
+
+  /** Returns how the node divides the disk that the directory is on. */
+  public DiskBudget budget() {
+    return disk.budget();
   }
 
   BootstrapRecord bootstrap() throws IOException {
@@ -135,6 +148,7 @@ public final class DataDirectory implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
+    disk.close();
     lockFile.close();
   }
 }

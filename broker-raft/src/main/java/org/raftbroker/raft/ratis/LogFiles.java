@@ -123,15 +123,25 @@ final class LogFiles {
    * {@code keptBytes}.
    */
   void shorten(long snapshotIndex, long keptBytes) throws IOException {
+    for (Segment old : endingBefore(firstWithin(snapshotIndex, keptBytes))) {
+      Files.delete(old.file);
+    }
+  }
+
+  /**
+   * Returns the first entry to keep, so that the files that end before the snapshot's last entry
+   * have at most {@code keptBytes}.
+   */
+  long firstWithin(long snapshotIndex, long keptBytes) throws IOException {
     List<Segment> old = endingBefore(snapshotIndex);
     long bytes = 0;
-    for (Segment segment : old) {
-      bytes += Files.size(segment.file);
+    for (int i = old.size() - 1; i >= 0; i--) {
+      bytes += Files.size(old.get(i).file);
+      if (bytes > keptBytes) {
+        return old.get(i).last + 1;
+      }
     }
-    for (int i = 0; bytes > keptBytes; i++) {
-      bytes -= Files.size(old.get(i).file);
-      Files.delete(old.get(i).file);
-    }
+    return 0;
   }
 
   /**

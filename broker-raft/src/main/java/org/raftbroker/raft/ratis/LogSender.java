@@ -27,6 +27,9 @@ import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.cluster.HealthReport;
+import org.raftbroker.raft.health.Health;
+import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
 import org.raftbroker.raft.rpc.RpcConnection;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,6 +55,9 @@ final class LogSender extends LogAppenderBase {
   /** Short, because a starting node accepts connections a moment after it has refused one. */
   private static final long RETRY_MILLIS = 100;
 
+  private static final long BUSY_HEALTH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final long IDLE_HEALTH_NANOS = TimeUnit.MILLISECONDS.toNanos(700);
+
   private final PeerCalls calls;
 
   // Closed by the thread that stops the sender.
@@ -62,6 +68,9 @@ final class LogSender extends LogAppenderBase {
   private volatile long toldIndex;
   private volatile long patientUntilNanos = System.nanoTime();
   private long lastWrittenNanos = System.nanoTime();
+  private volatile boolean isHeldBack;
+  private long followerFreeBytes;
+  private long askedNanos = System.nanoTime() - IDLE_HEALTH_NANOS;
   private String lastDefect = "";
 
   LogSender(
@@ -76,11 +85,16 @@ final class LogSender extends LogAppenderBase {
     try {
       while (isRunning()) {
         try {
+          if (health().isMuted) {
+            Thread.sleep(RETRY_MILLIS);
+            continue;
+          }
           if (shouldSendAppendEntries()) {
             sendNext(false);
           } else if (isReportDue()) {
             sendNext(true);
           }
+          askForHealth();
         } catch (IOException | RuntimeException e) {
           failed(e);
         }
@@ -92,13 +106,56 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
+  private ShardStateMachine stateMachine() {
+    return (ShardStateMachine) getServer().getStateMachine();
+  }
+
+  private ReplicaHealth health() {
+    return stateMachine().replica.health;
+  }
+
+  /** Asks the follower how it is, if that is due: often while entries fill its disk. */
+  private void askForHealth() throws IOException {
+    long period = lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
+    if (System.nanoTime() - askedNanos < period) {
+      return;
+    }
+    String follower = getFollowerId().toString();
+    // Not through call(): this answer does not prove that the follower's replica is running.
+    byte[] answer =
+        connection()
+            .call(RaftMethod.HEALTH.number, health().request(follower).toByteArray(), () -> {});
+    askedNanos = System.nanoTime();
+    Health reported = Health.of(HealthReport.parseFrom(answer));
+    health().heard(follower, reported);
+    followerFreeBytes = reported.freeBytes();
+    isHeldBack = health().holdsBack(follower);
+  }
+
+  @Override
+  public boolean hasAppendEntries() {
+    return !isHeldBack && super.hasAppendEntries();
+  }
+
+  /**
+   * Returns the snapshot for a follower that is held back, if it is news and fits on its disk
+   * twice. After a purge, it replaces a larger store there.
+   */
+  private @Nullable SnapshotInfo snapshotThatFits() {
+    return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
+            && latest.getIndex() >= getFollower().getNextIndex()
+            && 2 * latest.bytes() < followerFreeBytes
+        ? latest
+        : null;
+  }
+
   private void sendNext(boolean heartbeat) throws IOException {
-    SnapshotInfo snapshot = shouldInstallSnapshot();
+    SnapshotInfo snapshot = isHeldBack ? snapshotThatFits() : shouldInstallSnapshot();
     if (snapshot != null) {
       install(snapshot);
       return;
     }
-    boolean isDue = heartbeat || getHeartbeatWaitTimeMs() <= 0;
+    boolean isDue = heartbeat || isHeldBack || getHeartbeatWaitTimeMs() <= 0;
     resetHeartbeatTrigger();
     AppendEntriesRequestProto request = newAppendEntriesRequest(CallId.getAndIncrement(), isDue);
     if (request == null) {
@@ -193,7 +250,7 @@ final class LogSender extends LogAppenderBase {
 
   private void install(SnapshotInfo snapshot) throws IOException {
     connection(); // first, because the whole snapshot is read before it is sent
-    AtomicInteger sending = ((ShardStateMachine) getServer().getStateMachine()).snapshotsBeingSent;
+    AtomicInteger sending = stateMachine().snapshotsBeingSent;
     sending.incrementAndGet();
     try {
       send(snapshot);
@@ -274,7 +331,8 @@ final class LogSender extends LogAppenderBase {
 
   /** Returns whether the commit index should be reported without an entry. */
   private boolean isReportDue() {
-    return getRaftLog().getLastCommittedIndex() > toldIndex
+    return !isHeldBack
+        && getRaftLog().getLastCommittedIndex() > toldIndex
         && System.nanoTime() - patientUntilNanos >= 0;
   }
 

@@ -22,7 +22,6 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.SetConfigurationRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
-import org.apache.ratis.proto.RaftProtos.TransferLeadershipRequestProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.GroupInfoReply;
 import org.apache.ratis.protocol.GroupInfoRequest;
@@ -38,6 +37,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.ProtoUtils;
+import org.raftbroker.proto.cluster.HealthReport;
+import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.rpc.RpcServer;
 
 /**
@@ -52,6 +53,7 @@ final class RaftAnswers implements RpcServer.Answers {
   private final CatchUpPace pace;
   private final Predicate<RaftGroupId> started;
   private final Function<RaftGroupId, TermRecord> terms;
+  private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
 
   /**
@@ -67,11 +69,13 @@ final class RaftAnswers implements RpcServer.Answers {
       RaftServer server,
       CatchUpPace pace,
       Predicate<RaftGroupId> started,
-      Function<RaftGroupId, TermRecord> terms) {
+      Function<RaftGroupId, TermRecord> terms,
+      Function<HealthRequest, HealthReport> health) {
     this.server = server;
     this.pace = pace;
     this.started = started;
     this.terms = terms;
+    this.health = health;
   }
 
   @Override
@@ -87,11 +91,7 @@ final class RaftAnswers implements RpcServer.Answers {
               server.setConfiguration(
                   ClientProtoUtils.toSetConfigurationRequest(
                       SetConfigurationRequestProto.parseFrom(request))));
-      case TRANSFER ->
-          done(
-              server.transferLeadership(
-                  ClientProtoUtils.toTransferLeadershipRequest(
-                      TransferLeadershipRequestProto.parseFrom(request))));
+      case HEALTH -> health.apply(HealthRequest.parseFrom(request)).toByteArray();
     };
   }
 

@@ -1,7 +1,6 @@
 package org.raftbroker.raft.ratis;
 
 import static org.raftbroker.config.ConfigSection.GIB;
-import static org.raftbroker.config.ConfigSection.KIB;
 import static org.raftbroker.config.ConfigSection.MIB;
 
 import java.time.Duration;
@@ -26,9 +25,9 @@ import org.raftbroker.config.ConfigSection;
  *     A restart replays at most this many, however small they are. With many shards it is taken
  *     earlier, because what is remembered of the entries must fit into a quarter of {@code
  *     logMemoryBytes}
- * @param keepEntries how many entries before a snapshot stay in the log, so that a follower that is
- *     slightly behind need not be sent the whole store; 2,000, or one for each 128 KiB of {@code
- *     snapshotEveryBytes} if these are fewer, so that a log that should be small stays small
+ * @param keepEntries most entries before a snapshot that stay in the log, so that a follower that
+ *     is slightly behind need not be sent the whole store; always 2,000. They have at most a
+ *     quarter of {@code snapshotEveryBytes}
  * @param catchUpBytesPerSecond most bytes a second that this node receives for replicas that arrive
  *     empty, all together; 8 MiB to 64 GiB, default 64 MiB. Leaves the rest of disk and network for
  *     publishing
@@ -45,7 +44,17 @@ public record RaftConfig(
       new RaftConfig(
           Duration.ofMillis(700), 2 * MIB, 96L * MIB, 256L * MIB, 200_000, 2_000, 64L * MIB);
 
-  private static final int LOG_BYTES_PER_KEPT_ENTRY = 128 * KIB;
+  /** Returns this configuration with snapshots after at most so many bytes and entries. */
+  RaftConfig within(long bytes, int entries) {
+    return new RaftConfig(
+        electionTimeout,
+        segmentBytes,
+        logMemoryBytes,
+        Math.min(snapshotEveryBytes, bytes),
+        Math.min(snapshotEveryEntries, entries),
+        keepEntries,
+        catchUpBytesPerSecond);
+  }
 
   /** Reads the section; problems are collected in {@code yaml}. */
   public static RaftConfig read(ConfigSection yaml) {
@@ -64,7 +73,7 @@ public record RaftConfig(
         logMemoryBytes,
         snapshotEveryBytes,
         DEFAULT.snapshotEveryEntries,
-        (int) Math.min(DEFAULT.keepEntries, snapshotEveryBytes / LOG_BYTES_PER_KEPT_ENTRY),
+        DEFAULT.keepEntries,
         yaml.bytes("catchUpBytesPerSecond", DEFAULT.catchUpBytesPerSecond, 8L * MIB, 64 * GIB));
   }
 }

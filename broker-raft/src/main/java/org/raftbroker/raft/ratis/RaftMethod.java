@@ -15,7 +15,8 @@ enum RaftMethod {
   DESCRIBE(5),
   /** Changes the voters of a group. */
   CONFIGURE(6),
-  TRANSFER(7);
+  /** Asks a follower how it is. */
+  HEALTH(8);
 
   /** The number on the wire; the same in every version. */
   final int number;

@@ -73,7 +73,7 @@ final class RatisLog implements ReplicatedLog {
   @Override
   public Standing standing() {
     RaftServer.Division division = replica.group.running();
-    if (division == null || !replica.serves()) {
+    if (division == null || !replica.isIntact()) {
       throw new BrokerException(
           Reason.SHARD_STOPPED, "this replica does not serve; retry at another node");
     }

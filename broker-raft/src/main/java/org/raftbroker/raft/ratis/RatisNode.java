@@ -28,6 +28,8 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.cluster.HealthReport;
+import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.ForwardedSubmissions;
@@ -37,6 +39,7 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.SharedArchive;
+import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.tls.NodeCredentials;
@@ -109,11 +112,12 @@ public final class RatisNode implements AutoCloseable {
     PeerCalls calls = new PeerCalls(peers, settings.credentials);
     RaftProperties properties = RaftSettings.of(settings.raft, settings.shards, data.raft());
     this.server = newServer(settings, calls, properties);
+    DiskBudget budget = data.disk.budget();
     long electionMillis = settings.raft.electionTimeout().toMillis();
     ReplicatedShard.Shared shared =
         new ReplicatedShard.Shared(
             settings.selfId,
-            settings.groupCommit,
+            settings.groupCommit.within(budget.pendingBytes(settings.shards)),
             otherNodes,
             observer,
             timer,
@@ -127,14 +131,26 @@ public final class RatisNode implements AutoCloseable {
       int shard = number;
       Voters voters = new Voters(group.id, calls, () -> likelyReplicas(shard));
       RatisReplica replica =
-          new RatisReplica(group, voters, data, bootstrap, peers, stores, stampMillis, answers);
+          new RatisReplica(
+              group,
+              voters,
+              data,
+              bootstrap,
+              peers,
+              stores,
+              stampMillis,
+              answers,
+              self -> new ReplicaHealth(settings.selfId, self, data.disk, shared.stallMillis()));
       replicas.add(replica);
       replicaByGroup.put(group.id, replica);
       shards.add(new ReplicatedShard(number, replica.log, replica.reader, replica, shared));
     }
+    RaftConfig snapshots =
+        settings.raft.within(
+            budget.logBytes(settings.shards),
+            RaftSettings.snapshotEveryEntries(settings.raft, settings.shards));
     this.maintenance =
-        new ShardMaintenance(
-            settings.selfId, settings.raft, replicas, shards, wanted::get, clockMillis);
+        new ShardMaintenance(shared, snapshots, data.disk, replicas, shards, wanted::get);
     this.scrub = new Scrub(settings.selfId, replicas, shards, directory, otherNodes);
   }
 
@@ -156,6 +172,11 @@ public final class RatisNode implements AutoCloseable {
     return replica;
   }
 
+  private HealthReport health(HealthRequest request) {
+    int shard = request.getShard();
+    return replicas.get(shard).health.answer(request, shards.get(shard).reachesLeader());
+  }
+
   private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
       throws IOException {
     CatchUpPace pace =
@@ -170,7 +191,8 @@ public final class RatisNode implements AutoCloseable {
                     raft,
                     pace,
                     group -> has(group, replica -> replica.group.isStarted()),
-                    group -> replica(group).term));
+                    group -> replica(group).term,
+                    this::health));
     // Ratis starts every group that it finds on disk, and none if one of them fails. So it is given
     // an empty directory here, and the groups are added one by one.
     RaftServerConfigKeys.setStorageDir(properties, List.of(data.raft().resolve("none").toFile()));
@@ -193,6 +215,7 @@ public final class RatisNode implements AutoCloseable {
    * @throws IOException if the server cannot start, for example because its port is taken
    */
   public void start(ApplyListener listener) throws IOException {
+    data.disk.start();
     // Before the server listens: Ratis fails a replica that receives entries while it starts.
     replicas.forEach(replica -> replica.start(listener));
     server.start();

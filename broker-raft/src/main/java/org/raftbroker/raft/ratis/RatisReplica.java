@@ -7,6 +7,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.apache.ratis.io.CorruptedFileException;
 import org.apache.ratis.protocol.RaftPeer;
@@ -14,6 +15,7 @@ import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.statemachine.StateMachine;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
@@ -44,9 +46,11 @@ final class RatisReplica implements ReplicatedShard.Replica {
   final RatisLog log;
   final Progress progress;
   final TermRecord term;
+  final ReplicaHealth health;
+  final Removal removal = new Removal();
 
   // Set by the thread that starts the replica, before Ratis reads the log.
-  LogFiles logFiles;
+  volatile LogFiles logFiles;
 
   private volatile @Nullable ShardStateMachine stateMachine;
 
@@ -61,7 +65,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
       RaftPeers peers,
       RocksStores stores,
       LongSupplier stampMillis,
-      Executor answers) {
+      Executor answers,
+      Function<RatisReplica, ReplicaHealth> health) {
     this.number = group.shard;
     this.group = group;
     this.voters = voters;
@@ -77,6 +82,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     this.log = new RatisLog(this, stampMillis, answers);
     this.term = data.term(number);
     this.logFiles = new LogFiles(logDirectory());
+    this.health = health.apply(this);
   }
 
   StateMachine newStateMachine() {
@@ -150,7 +156,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     tellWhetherItServes();
   }
 
-  private void tellWhetherItServes() {
+  void tellWhetherItServes() {
     ApplyListener told = listener;
     if (told != null) {
       told.onReplicaChanged(number);
@@ -207,7 +213,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   /** Returns the files that {@link #verify} can read; they may be replaced at any time. */
   List<Path> tables() throws IOException {
-    return serves() ? stores.tables(home.current()) : List.of();
+    return isIntact() ? stores.tables(home.current()) : List.of();
   }
 
   /** Reads a table, and takes the replica out of service if it is damaged. */
@@ -315,7 +321,22 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   @Override
   public boolean serves() {
+    return isIntact() && !health.givesWay();
+  }
+
+  /** Returns whether the replica is running and complete, although it may be behind. */
+  boolean isIntact() {
     return reader.store() != null && problem.text() == null && arrival == null;
+  }
+
+  @Override
+  public @Nullable String impairment() {
+    return health.impairment();
+  }
+
+  @Override
+  public @Nullable BrokerException diskFull() {
+    return isHere() ? health.diskFull() : null;
   }
 
   @Override
@@ -343,8 +364,13 @@ final class RatisReplica implements ReplicatedShard.Replica {
         machine == null ? -1 : machine.snapshotIndex(),
         extent.diskBytes(),
         extent.subjects(),
-        why == null ? rebuilding() : why,
+        why == null ? whyBehind() : why,
         extent.archive());
+  }
+
+  private @Nullable String whyBehind() {
+    String impairment = health.impairment();
+    return impairment == null ? rebuilding() : "shard " + number + " " + impairment;
   }
 
   /** Returns why the group lacks this replica's vote while it is being rebuilt; else null. */
@@ -366,6 +392,12 @@ final class RatisReplica implements ReplicatedShard.Replica {
   long appliedIndex() {
     ShardStateMachine machine = stateMachine;
     return machine == null ? -1 : machine.getLastAppliedTermIndex().getIndex();
+  }
+
+  /** Returns whether the apply thread has work. */
+  boolean isApplying() {
+    ShardStateMachine machine = stateMachine;
+    return machine != null && (machine.isApplying || appliedIndex() < group.committedIndex());
   }
 
   /** Waits until the store has an entry; returns false if that takes longer than {@code millis}. */
@@ -394,60 +426,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     };
   }
 
-  /** Takes a snapshot if this much of the log has been applied since the last one. Blocks. */
-  void snapshotIfDue(long bytes, long entries, long keepEntries) {
-    ShardStateMachine machine = stateMachine;
-    if (machine == null
-        || !serves()
-        || (machine.bytesSinceSnapshot.get() < bytes
-            && machine.entriesSinceSnapshot.get() < entries)
-        || isWaitingForFollower(machine, keepEntries)) {
-      return;
-    }
-    try {
-      machine.snapshot();
-      machine.droppableIndex = Math.min(machine.snapshotIndex(), appliedIndex() - keepEntries);
-    } catch (IOException | StoreException e) {
-      logger
-          .atWarn()
-          .setCause(e)
-          .addKeyValue("shard", number)
-          .log("snapshot failed; the log grows until one succeeds");
-      if (e instanceof StoreException failure && failure.isDamage()) {
-        damaged(failure);
-      }
-    }
-  }
-
-  /** Drops a part of the log before the snapshot. Only for the thread that takes snapshots. */
-  void dropSomeLog() throws IOException {
-    ShardStateMachine machine = stateMachine;
-    RaftServer.Division division = group.running();
-    if (machine == null
-        || division == null
-        || machine.droppableIndex < 0
-        || machine != division.getStateMachine()) {
-      return;
-    }
-    long index =
-        new LogFiles(logDirectory())
-            .nextToDrop(Math.min(machine.droppableIndex, machine.snapshotIndex()));
-    if (index < 0) {
-      machine.droppableIndex = index;
-    } else {
-      var unused = division.getRaftLog().purge(index); // Ratis logs a failure
-    }
-  }
-
-  /**
-   * Returns whether the snapshot must wait because a follower is being sent the latest one, or the
-   * log after it. A new snapshot would remove both, and the follower would start again, endlessly
-   * while clients publish. The wait ends when the log has grown to a quarter of the free disk
-   * space.
-   */
-  private boolean isWaitingForFollower(ShardStateMachine machine, long keepEntries) {
-    return (machine.snapshotsBeingSent.get() > 0 || group.isAnyFollowerBehind(keepEntries))
-        && machine.bytesSinceSnapshot.get() < data.raft().toFile().getUsableSpace() / 4;
+  @Nullable ShardStateMachine stateMachine() {
+    return stateMachine;
   }
 
   /** Closes the store if its group never started; otherwise Ratis closes it with the group. */

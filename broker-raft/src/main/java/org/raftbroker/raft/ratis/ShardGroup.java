@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.GroupManagementRequest;
@@ -127,6 +128,12 @@ final class ShardGroup {
   boolean leads() {
     RaftServer.Division division = running();
     return division != null && division.getInfo().isLeaderReady();
+  }
+
+  /** Returns whether this node was elected, even if it accepts no entries yet. */
+  boolean isLeader() {
+    RaftServer.Division division = running();
+    return division != null && division.getInfo().isLeader();
   }
 
   @Nullable String leaderId() {
@@ -296,9 +303,13 @@ final class ShardGroup {
             .orElse(Long.MAX_VALUE);
   }
 
-  /** Returns whether a follower that answers lacks more committed entries than this. */
-  boolean isAnyFollowerBehind(long entries) {
-    return followers().stream().anyMatch(f -> isInTouch(f) && lag(id(f)) > entries);
+  /** Returns the largest {@link #lag} of these followers, if they answer; 0 without any. */
+  long largestLag(Predicate<String> among) {
+    return followers().stream()
+        .filter(follower -> isInTouch(follower) && among.test(id(follower)))
+        .mapToLong(follower -> lag(id(follower)))
+        .max()
+        .orElse(0);
   }
 
   private List<ServerRpcProto> followers() {

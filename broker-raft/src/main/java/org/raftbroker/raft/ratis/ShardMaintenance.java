@@ -1,8 +1,7 @@
 package org.raftbroker.raft.ratis;
 
-import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -10,220 +9,153 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.LongSupplier;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.raft.command.Command.ReplaceClusterMap;
+import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.storage.StoreException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
- * The regular work of shards, once a second. The leader proposes to remove what has expired or
- * become unreadable. Every replica takes its snapshots, on a second thread. Replicas arrive and
- * leave ({@link ReplicaMoves}). Leaders are spread: each shard has a preferred leader, which asks
- * for leadership after it has followed for a while.
- *
- * <p>The preferred leader asks, rather than the current one offering, because only the preferred
- * one knows that it is healthy and not about to stop.
+ * Runs the regular work of shards: {@link Leadership}, {@link Removal}, {@link AgeLimit}, {@link
+ * LogCompaction} and {@link ReplicaMoves}. Each kind has a thread of its own, so that one that
+ * waits for the disk or the log holds up no other.
  */
 final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /** Rows that one entry removes; they take the apply thread some milliseconds at most. */
-  private static final int EXPIRE_ROWS = 2_000;
-
-  private static final int EXPIRE_ENTRIES_PER_PERIOD = 20;
-
-  /** In periods: the preferred leader has then caught up, and an election is over. */
-  private static final int PATIENCE = 3;
-
-  /** The same after a request that timed out, during which the leader accepted no messages. */
-  private static final int PATIENCE_AFTER_TIMEOUT = 15;
-
   private static final int MAX_STEPS_AT_A_TIME = 4;
 
   /** A step calls other nodes, and cannot be interrupted meanwhile. */
   private static final int MAX_STEP_SECONDS = 30;
 
-  /** A version that no cluster map has, so that none is replaced. */
-  private static final long NO_VERSION = -1;
-
-  private final RaftPeerId self;
-  private final RaftConfig config;
-  private final List<RatisReplica> replicas;
-  private final List<ReplicatedShard> shards;
-  private final LongSupplier clockMillis;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(RatisNode.daemon("shard-maintenance"));
-  private final ScheduledExecutorService snapshots =
-      Executors.newSingleThreadScheduledExecutor(RatisNode.daemon("snapshots"));
-  private final int[] patience;
-  private final long[] committedBefore;
-  private final ReplicaMoves moves;
+  private final ReplicatedShard.Shared shared;
   private final Supplier<@Nullable ClusterMap> wanted;
+  private final List<Parts> byShard = new ArrayList<>();
+  private final List<ExecutorService> threads = new ArrayList<>();
   private final ExecutorService steps;
-  private final List<AgeLimit> ageLimits;
+  private final ReplicaMoves moves;
   private volatile boolean asksForLeadership = true;
 
+  private record Parts(
+      RatisReplica replica,
+      ReplicatedShard shard,
+      Leadership leadership,
+      AgeLimit ageLimit,
+      LogCompaction compaction) {}
+
+  private interface Work {
+    void run(Parts parts)
+        throws IOException, InterruptedException, ExecutionException, TimeoutException;
+  }
+
   ShardMaintenance(
-      String selfId,
+      ReplicatedShard.Shared shared,
       RaftConfig config,
+      Disk disk,
       List<RatisReplica> replicas,
       List<ReplicatedShard> shards,
-      Supplier<@Nullable ClusterMap> wanted,
-      LongSupplier clockMillis) {
-    this.self = RaftPeerId.valueOf(selfId);
-    this.config = config;
-    this.replicas = replicas;
-    this.shards = shards;
-    this.clockMillis = clockMillis;
+      Supplier<@Nullable ClusterMap> wanted) {
+    this.shared = shared;
     this.wanted = wanted;
     this.steps =
         Executors.newFixedThreadPool(
             Math.min(shards.size(), MAX_STEPS_AT_A_TIME), RatisNode.daemon("replica-moves"));
-    this.moves = new ReplicaMoves(self, replicas, wanted, steps);
-    this.ageLimits = shards.stream().map(shard -> new AgeLimit(shard, clockMillis)).toList();
-    this.committedBefore = new long[shards.size()];
-    this.patience = new int[shards.size()];
-    Arrays.fill(patience, PATIENCE);
-  }
-
-  private interface Work {
-    void run(int shard)
-        throws IOException, InterruptedException, ExecutionException, TimeoutException;
+    this.moves = new ReplicaMoves(RaftPeerId.valueOf(shared.selfId()), replicas, wanted, steps);
+    ExecutorService handOvers = Executors.newCachedThreadPool(RatisNode.daemon("hand-over"));
+    threads.add(handOvers);
+    threads.add(steps);
+    for (RatisReplica replica : replicas) {
+      ReplicatedShard shard = shards.get(replica.number);
+      byShard.add(
+          new Parts(
+              replica,
+              shard,
+              new Leadership(replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
+              new AgeLimit(shard, shared.clockMillis()),
+              new LogCompaction(replica, shard, config, disk)));
+    }
   }
 
   void start() {
-    repeat(thread, this::maintain);
-    repeat(snapshots, this::limitLog);
+    repeat("leadership", Leadership.PERIOD_MILLIS, each(parts -> parts.leadership.check()));
+    repeat("shard-maintenance", PERIOD_MILLIS, each(this::maintain));
+    repeat("removal", PERIOD_MILLIS, this::remove);
+    repeat("snapshots", PERIOD_MILLIS, each(parts -> parts.compaction.limitLog()));
+    repeat("compactions", PERIOD_MILLIS, each(parts -> parts.compaction.compactStore()));
   }
 
-  private void repeat(ScheduledExecutorService executor, Work work) {
+  private void repeat(String name, long periodMillis, Runnable work) {
+    ScheduledExecutorService thread =
+        Executors.newSingleThreadScheduledExecutor(RatisNode.daemon(name));
+    threads.add(thread);
     var unused =
-        executor.scheduleWithFixedDelay(
-            () -> forEachShard(work), PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+        thread.scheduleWithFixedDelay(work, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
   }
 
   void stopAskingForLeadership() {
     asksForLeadership = false;
   }
 
-  private void forEachShard(Work work) {
-    for (int shard = 0; shard < shards.size(); shard++) {
-      try {
-        work.run(shard);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
-      } catch (RuntimeException | IOException | ExecutionException | TimeoutException e) {
-        log.atDebug().setCause(e).addKeyValue("shard", shard).log("maintenance failed; retrying");
-      }
-    }
+  private Runnable each(Work work) {
+    return () -> byShard.forEach(parts -> run(work, parts));
   }
 
-  private void maintain(int shard)
-      throws IOException, InterruptedException, ExecutionException, TimeoutException {
-    RatisReplica replica = replicas.get(shard);
-    replica.log.leaderlessMillis(); // measures the time only if called regularly
-    moves.reconcile(shard);
-    if (replica.isOutOfService() || replica.isQuarantined()) {
-      return;
-    }
-    if (replica.log.leads()) {
-      expire(shard);
-      ageLimits.get(shard).enforce();
-    }
-    askForLeadership(shard, replica);
-  }
-
-  private void limitLog(int shard) throws IOException {
-    replicas
-        .get(shard)
-        .snapshotIfDue(
-            config.snapshotEveryBytes(),
-            RaftSettings.snapshotEveryEntries(config, shards.size()),
-            config.keepEntries());
-    replicas.get(shard).dropSomeLog();
-  }
-
-  private void expire(int shard) throws InterruptedException, ExecutionException, TimeoutException {
-    for (int i = 0; i < EXPIRE_ENTRIES_PER_PERIOD && hasRemovable(shard); i++) {
-      shards.get(shard).propose(new Expire(EXPIRE_ROWS)).get(5, TimeUnit.SECONDS);
-    }
-  }
-
-  private boolean hasRemovable(int shard) {
+  private static void run(Work work, Parts parts) {
     try {
-      return shards.get(shard).reader().hasRemovable(clockMillis.getAsLong());
-    } catch (StoreException e) {
-      return false; // not serving: nothing can be removed
+      if (!Thread.currentThread().isInterrupted()) {
+        work.run(parts);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (RuntimeException | IOException | ExecutionException | TimeoutException e) {
+      log.atDebug()
+          .setCause(e)
+          .addKeyValue("shard", parts.replica.number)
+          .log("maintenance failed; retrying");
     }
   }
 
-  private void askForLeadership(int shard, RatisReplica replica) {
-    String leader = replica.log.leaderId();
-    boolean keepsUp = replica.appliedIndex() >= committedBefore[shard];
-    committedBefore[shard] = replica.group.committedIndex();
-    boolean preferred = preferredLeader(shard, replica).equals(self.toString());
-    if (!preferred || !asksForLeadership || leader == null || leader.equals(self.toString())) {
-      patience[shard] = PATIENCE;
-      return;
+  private void maintain(Parts parts)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    parts.replica.log.leaderlessMillis(); // measures the time only if called regularly
+    moves.reconcile(parts.replica.number);
+    if (parts.replica.isIntact() && parts.replica.log.leads()) {
+      parts.ageLimit.enforce();
     }
-    // A new leader serves only after it has applied everything that was committed before. A replica
-    // that has just arrived may have a complete log long before its store has caught up.
-    if (--patience[shard] > 0 || !keepsUp) {
-      return;
-    }
-    long askedNanos = System.nanoTime();
-    try {
-      replica.voters.transferLeadership(RaftPeerId.valueOf(leader), self, PERIOD_MILLIS);
-      patience[shard] = PATIENCE;
-      log.atInfo()
-          .addKeyValue("shard", shard)
-          .addKeyValue("from", leader)
-          .log("asked for leadership");
-    } catch (IOException e) {
-      boolean atOnce = System.nanoTime() - askedNanos < PERIOD_MILLIS * 1_000_000 / 2;
-      patience[shard] = atOnce ? PATIENCE : PATIENCE_AFTER_TIMEOUT;
-      log.atLevel(atOnce ? Level.DEBUG : Level.INFO)
-          .addKeyValue("shard", shard)
-          .addKeyValue("from", leader)
-          .addKeyValue("why", e.getMessage())
-          .log("leadership not handed over; asking again later");
-      if (!atOnce) {
-        writeEntry(shard);
-      }
+  }
+
+  /** Lets the shards remove in turn, until none of them is behind. */
+  private void remove() {
+    AtomicBoolean isBehind = new AtomicBoolean(true);
+    while (isBehind.getAndSet(false)) {
+      each(parts -> {
+            if (parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong())) {
+              isBehind.set(true);
+            }
+          })
+          .run();
     }
   }
 
   /**
-   * Writes an entry that changes nothing. Ratis hands over only to a follower that has acknowledged
-   * the leader's newest entry. A follower that restarted with all entries never does so while the
-   * shard is idle.
+   * Returns whether this node is the preferred leader: the one in the cluster map, or, before there
+   * is a map, one of the voters, which thus share the shards.
    */
-  private void writeEntry(int shard) {
-    var unused = shards.get(shard).submit(new ReplaceClusterMap(NO_VERSION, ByteString.EMPTY));
-  }
-
-  /**
-   * Returns the preferred leader: the one in the cluster map, or, before there is a map, one of the
-   * voters, which thus share the shards.
-   */
-  private String preferredLeader(int shard, RatisReplica replica) {
+  private boolean isPreferred(RatisReplica replica) {
     ClusterMap map = wanted.get();
-    if (map != null && !map.placement(shard).isEmpty()) {
-      return map.placement(shard).get(0);
-    }
-    List<String> members = replica.group.voters();
-    return members.isEmpty() ? "" : members.get(shard % members.size());
+    List<String> placement = map == null ? List.of() : map.placement(replica.number);
+    List<String> members = placement.isEmpty() ? replica.group.voters() : placement;
+    return asksForLeadership
+        && !members.isEmpty()
+        && members
+            .get(placement.isEmpty() ? replica.number % members.size() : 0)
+            .equals(shared.selfId());
   }
 
   /**
@@ -232,9 +164,7 @@ final class ShardMaintenance implements AutoCloseable {
    */
   @Override
   public void close() {
-    thread.shutdownNow();
-    snapshots.shutdownNow();
-    steps.shutdownNow();
+    threads.forEach(ExecutorService::shutdownNow);
     try {
       if (!steps.awaitTermination(MAX_STEP_SECONDS, TimeUnit.SECONDS)) {
         log.atWarn().log("a replica is still being moved; closing anyway");

@@ -2,7 +2,10 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -52,7 +55,7 @@ final class ShardStateMachine extends BaseStateMachine {
   /** Log before the snapshot that a start keeps for lagging followers. Ratis reads all of it. */
   private static final long KEPT_AT_START_BYTES = 64L << 20;
 
-  private final RatisReplica replica;
+  final RatisReplica replica;
   private final ApplyListener listener;
   private volatile boolean stopped; // after a failure, or closed
   private final SnapshotDirectory snapshots = new SnapshotDirectory(this::verifyBeforeSending);
@@ -61,8 +64,8 @@ final class ShardStateMachine extends BaseStateMachine {
   final AtomicLong bytesSinceSnapshot = new AtomicLong();
   final AtomicLong entriesSinceSnapshot = new AtomicLong();
 
-  /** Up to which entry the log may be dropped. Only touched by the thread that takes snapshots. */
-  long droppableIndex = RaftLog.INVALID_LOG_INDEX;
+  /** Whether an entry is in progress; its index counts as applied a moment before it ends. */
+  volatile boolean isApplying;
 
   /** How many followers are being sent a snapshot, including the time to read it before. */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
@@ -209,11 +212,14 @@ final class ShardStateMachine extends BaseStateMachine {
   @Override
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
     LogEntryProto logEntry = transaction.getLogEntry();
+    isApplying = true;
     try {
       return CompletableFuture.completedFuture(apply(logEntry, transaction));
     } catch (RuntimeException | Error e) {
       fail("log entry " + logEntry.getIndex() + " cannot be applied", e);
       throw e;
+    } finally {
+      isApplying = false;
     }
   }
 
@@ -232,6 +238,7 @@ final class ShardStateMachine extends BaseStateMachine {
     Applied applied = Applier.apply(store.view(), entry(logEntry, transaction));
     store.write(applied.changes());
     updateLastAppliedTermIndex(logEntry.getTerm(), index);
+    replica.removal.onApplied(applied.changes());
     listener.onApplied(replica.number, applied.changes().messages());
     return new Outcomes(applied.outcomes());
   }
@@ -290,19 +297,47 @@ final class ShardStateMachine extends BaseStateMachine {
     return snapshot == null ? RaftLog.INVALID_LOG_INDEX : snapshot.getIndex();
   }
 
-  /** Takes a snapshot. Blocks; entries are applied meanwhile. */
-  void snapshot() throws IOException {
+  /** Takes a snapshot; false if there is no new entry. Blocks; entries are applied meanwhile. */
+  boolean snapshot() throws IOException {
     synchronized (snapshotLock) {
       RocksShardStore store = replica.reader.store();
-      if (store == null || stopped || getLifeCycleState() != LifeCycle.State.RUNNING) {
-        return;
+      if (store == null || !isRunning()) {
+        return false;
       }
       entriesSinceSnapshot.set(0);
       bytesSinceSnapshot.set(0);
-      if (store.appliedIndex() > snapshotIndex()) {
+      boolean isNew = store.appliedIndex() > snapshotIndex();
+      if (isNew) {
         publishSnapshot(store);
       }
+      return isNew;
     }
+  }
+
+  private boolean isRunning() {
+    return !stopped && getLifeCycleState() == LifeCycle.State.RUNNING;
+  }
+
+  /** Deletes all snapshots but the latest. */
+  void deleteOldSnapshots() throws IOException {
+    synchronized (snapshotLock) {
+      if (isRunning()) {
+        snapshots.deleteOld();
+      }
+    }
+  }
+
+  /** Returns the size of the files that only the snapshots still have, but not the store. */
+  long pinnedBytes() throws IOException {
+    Set<Path> used = new HashSet<>();
+    replica.tables().forEach(table -> used.add(table.getFileName()));
+    long bytes = 0;
+    for (Path snapshot : snapshots.all()) {
+      for (Path table : replica.stores.tables(snapshot)) {
+        bytes += used.add(table.getFileName()) ? Files.size(table) : 0;
+      }
+    }
+    return bytes;
   }
 
   private void publishSnapshot(RocksShardStore store) throws IOException {

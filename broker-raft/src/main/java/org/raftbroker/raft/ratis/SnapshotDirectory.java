@@ -146,6 +146,11 @@ final class SnapshotDirectory implements StateMachineStorage {
       return super.getFiles();
     }
 
+    /** Returns the size of the files, without reading them. */
+    long bytes() {
+      return super.getFiles().stream().mapToLong(file -> file.getPath().toFile().length()).sum();
+    }
+
     @Override
     public String toString() {
       return path.toString();
@@ -157,12 +162,22 @@ final class SnapshotDirectory implements StateMachineStorage {
    * #publish} makes it a snapshot.
    */
   Path makeRoom() throws IOException {
-    for (Named old : newestFirst(place()).stream().skip(1).toList()) {
-      deleteTree(old.path);
-    }
+    deleteOld();
     Path unfinished = place().resolve(UNFINISHED);
     deleteTree(unfinished);
     return unfinished;
+  }
+
+  /** Deletes all snapshots but the latest. */
+  void deleteOld() throws IOException {
+    for (Path old : all().stream().skip(1).toList()) {
+      deleteTree(old);
+    }
+  }
+
+  /** Returns the directories of the snapshots, the latest first. */
+  List<Path> all() throws IOException {
+    return newestFirst(place()).stream().map(Named::path).toList();
   }
 
   /**

@@ -14,7 +14,6 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SetConfigurationRequest;
-import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.util.ProtoUtils;
 import org.jspecify.annotations.Nullable;
@@ -120,18 +119,5 @@ record Voters(RaftGroupId group, PeerCalls calls, Supplier<List<String>> likely)
         RaftMethod.CONFIGURE,
         ClientProtoUtils.toSetConfigurationRequestProto(request),
         CHANGE_MILLIS);
-  }
-
-  /** Makes the leader hand over to {@code target}; fails unless that certainly happened. */
-  void transferLeadership(RaftPeerId leader, RaftPeerId target, long timeoutMillis)
-      throws IOException {
-    TransferLeadershipRequest request =
-        new TransferLeadershipRequest(
-            CLIENT, leader, group, CallId.getAndIncrement(), target, timeoutMillis);
-    calls.ask(
-        leader,
-        RaftMethod.TRANSFER,
-        ClientProtoUtils.toTransferLeadershipRequestProto(request),
-        timeoutMillis + QUESTION_MILLIS);
   }
 }

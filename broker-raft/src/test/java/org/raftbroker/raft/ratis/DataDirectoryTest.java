@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.raft.health.DiskConfig;
 
 class DataDirectoryTest {
   @TempDir Path parent;
@@ -22,40 +23,41 @@ class DataDirectoryTest {
   @Test
   void oneProcessAtATime() throws Exception {
     String disk;
-    try (DataDirectory first = DataDirectory.open(root, "c", "n1", 3, false)) {
+    try (DataDirectory first = DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)) {
       disk = first.disk();
-      assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, false))
+      assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("in use by another process")
           .hasMessageContaining(root.toString());
     }
-    try (DataDirectory again = DataDirectory.open(root, "c", "n1", 3, false)) {
+    try (DataDirectory again = DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)) {
       assertThat(again.disk()).isEqualTo(disk);
     }
   }
 
   @Test
   void whoseItIsNeverChanges() throws Exception {
-    DataDirectory.open(root, "c", "n1", 3, false).close();
+    DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT).close();
 
-    assertThatThrownBy(() -> DataDirectory.open(root, "other", "n1", 3, false))
+    assertThatThrownBy(() -> DataDirectory.open(root, "other", "n1", 3, false, DiskConfig.DEFAULT))
         .hasMessageContaining("belongs to cluster \"c\"")
         .hasMessageContaining("\"other\"");
-    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n2", 3, false))
+    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n2", 3, false, DiskConfig.DEFAULT))
         .hasMessageContaining("node \"n1\"");
-    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 4, false))
+    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 4, false, DiskConfig.DEFAULT))
         .hasMessageContaining("shards \"3\"");
-    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, true))
+    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, true, DiskConfig.DEFAULT))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("archive \"false\", the configuration says \"true\"");
-    DataDirectory.open(root, "c", "n1", 3, false).close(); // a refusal releases the directory
+    DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)
+        .close(); // a refusal releases the directory
   }
 
   @Test
   void dataOfUnknownOriginIsRefused() throws Exception {
     Files.createDirectories(root.resolve("raft"));
 
-    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, false))
+    assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT))
         .hasMessageContaining("no node.properties");
   }
 

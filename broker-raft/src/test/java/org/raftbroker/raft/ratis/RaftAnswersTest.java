@@ -35,7 +35,8 @@ final class RaftAnswersTest {
           group -> true,
           group -> {
             throw new AssertionError("nobody votes");
-          });
+          },
+          request -> request.getLeader());
 
   @Test
   void aNewLeadersRequestWaitsUntilThatOfTheOldOneIsWritten() throws Exception {

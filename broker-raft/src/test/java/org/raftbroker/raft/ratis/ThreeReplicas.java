@@ -17,7 +17,10 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +38,7 @@ import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.health.DiskConfig;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
 import org.raftbroker.storage.Outcome;
@@ -57,9 +61,12 @@ final class ThreeReplicas implements AutoCloseable {
   private final RaftConfig raft;
   private final @Nullable SharedArchive archive;
   private final Map<String, String> addressById = new TreeMap<>();
-  private final Map<String, Node> nodeById = new TreeMap<>();
+  private final Map<String, Node> nodeById = new ConcurrentSkipListMap<>();
   private final Set<String> bootstrapped = new HashSet<>();
   private @Nullable ClusterMap map;
+
+  /** Nodes that answer no call of another node, except those of Raft. */
+  final Set<String> unreachable = ConcurrentHashMap.newKeySet();
 
   ThreeReplicas(Path root, int shards, RaftConfig raft) throws IOException {
     this(root, shards, raft, null);
@@ -202,6 +209,9 @@ final class ThreeReplicas implements AutoCloseable {
             @Override
             public CompletableFuture<List<Outcome>> forward(
                 String member, int shard, List<Submission> submissions) {
+              if (unreachable.contains(member)) {
+                return new CompletableFuture<List<Outcome>>().orTimeout(3, TimeUnit.SECONDS);
+              }
               Node peer = nodeById.get(member);
               if (peer == null) {
                 return CompletableFuture.failedFuture(new IOException(member + " is down"));
@@ -213,6 +223,9 @@ final class ThreeReplicas implements AutoCloseable {
 
             @Override
             public ShardQueries replica(String member, int shard) {
+              if (unreachable.contains(member)) {
+                throw new IllegalStateException(member + " is unreachable");
+              }
               return node(member).shard(shard).local();
             }
           };
@@ -228,7 +241,8 @@ final class ThreeReplicas implements AutoCloseable {
                   shards,
                   raft,
                   GroupCommitConfig.DEFAULT),
-              DataDirectory.open(directory, "test", id, shards, archive != null),
+              DataDirectory.open(
+                  directory, "test", id, shards, archive != null, DiskConfig.DEFAULT),
               stores,
               shard -> IDS,
               peers,

@@ -9,6 +9,7 @@ import java.util.stream.Collectors;
 import org.raftbroker.config.ConfigSection;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.archive.ArchiveConfig;
+import org.raftbroker.raft.health.DiskConfig;
 import org.raftbroker.raft.ratis.RaftConfig;
 import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.cluster.PlacementConfig;
@@ -38,6 +39,7 @@ public record NodeConfig(
     GroupCommitConfig groupCommit,
     RaftConfig raft,
     StoreConfig store,
+    DiskConfig disk,
     ArchiveConfig archive,
     CassandraConfig cassandra,
     PostgresConfig postgres,
@@ -95,6 +97,7 @@ public record NodeConfig(
             GroupCommitConfig.read(yaml.section("groupCommit")),
             RaftConfig.read(yaml.section("raft")),
             StoreConfig.read(yaml.section("store")),
+            DiskConfig.read(yaml.section("disk")),
             ArchiveConfig.read(yaml.section("archive")),
             CassandraConfig.read(yaml.section("cassandra")),
             PostgresConfig.read(yaml.section("postgres")),

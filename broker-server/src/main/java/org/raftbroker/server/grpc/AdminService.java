@@ -4,6 +4,7 @@ import static org.raftbroker.server.grpc.UnaryHandler.Method.requiring;
 
 import io.grpc.ServerServiceDefinition;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -46,6 +47,7 @@ public record AdminService(
     Quotas quotas,
     Delivery delivery,
     BooleanSupplier ready,
+    Supplier<List<String>> problems,
     Supplier<Activity> activity) {
   static final int MAX_SUBSCRIPTIONS = 1000;
 
@@ -78,6 +80,7 @@ public record AdminService(
             .setVersion(build.version())
             .setStartedAtMillis(build.startedAt().toEpochMilli())
             .setReady(ready.getAsBoolean())
+            .addAllProblems(problems.get())
             .setSubscriptions(delivery.subscriptions())
             .setActivity(activity.get());
     for (MemberView view : membership.members()) {

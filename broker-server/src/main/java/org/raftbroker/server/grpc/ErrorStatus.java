@@ -145,6 +145,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           TOO_MANY_STREAMS,
           TOO_MUCH_UNREAD,
           BACKLOG_FULL,
+          DISK_FULL,
           QUOTA_EXCEEDED ->
           Code.RESOURCE_EXHAUSTED;
       case NO_QUORUM, SHUTTING_DOWN, SHARD_STOPPED, ARCHIVE_NOT_OPEN, ARCHIVE_UNAVAILABLE ->
@@ -185,6 +186,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
       case SHUTTING_DOWN, SHARD_STOPPED -> 1000; // another node may serve it at once
       case TOO_MUCH_UNREAD, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
       case ARCHIVE_NOT_OPEN, BACKLOG_FULL -> 5000; // needs a database to recover
+      case DISK_FULL -> 2000; // needs a purge, or messages to expire
       default -> 0;
     };
   }

@@ -175,10 +175,14 @@ public final class BrokerMetrics
   }
 
   /**
-   * Adds the size and the free space of the disk that holds the node's data. A full disk stops the
-   * node's replicas, and the size of a store does not tell how much space is left. Call once.
+   * Adds the size, the free space and the reserve of the disk that holds the node's data. The size
+   * of a store does not tell how much space is left. Call once.
    */
-  public void watch(Path dataDir) {
+  public void watch(Path dataDir, long reserveBytes) {
+    gauge(
+        "broker.disk.reserve.bytes",
+        "Free bytes on the disk of node.dataDir below which publishes are refused",
+        () -> reserveBytes);
     File disk = dataDir.toFile();
     gauge(
         "broker.disk.free.bytes",

@@ -42,7 +42,7 @@ record ShardCollector(Shards shards) implements MultiCollector {
               ReplicaStatus::snapshotIndex),
           new Metric(
               "broker_shard_problem",
-              "1 if the replica is out of service, else 0; /readyz says why",
+              "1 if the replica is out of service or cannot keep up, else 0; /readyz says why",
               status -> status.problem() == null ? 0 : 1),
           new Metric(
               "broker_store_bytes", "Size of the shard's store on disk", ReplicaStatus::storeBytes),

@@ -9,6 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
 import org.raftbroker.raft.ForwardedSubmissions;
@@ -110,6 +112,9 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
       return response.setOutcomes(CommandCodec.outcomesToProto(outcomes)).build();
     }
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    if (cause instanceof BrokerException refusal && refusal.reason() == Reason.DISK_FULL) {
+      return response.setNoPublishes(refusal.toProto()).build();
+    }
     if (cause instanceof NotLeaderException elsewhere) {
       response.setLeaderId(elsewhere.leaderId());
     }

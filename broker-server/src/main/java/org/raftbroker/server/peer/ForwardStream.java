@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.log.LogSubmissions;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
@@ -103,7 +104,9 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     if (answered == null) {
       return; // it was already given up
     }
-    if (response.getRefusal().isEmpty()) {
+    if (response.hasNoPublishes()) {
+      answered.outcomes.completeExceptionally(BrokerException.of(response.getNoPublishes()));
+    } else if (response.getRefusal().isEmpty()) {
       answered.outcomes.complete(CommandCodec.outcomesFromProto(response.getOutcomes()));
     } else {
       answered.outcomes.completeExceptionally(

@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.CommitObserver;
@@ -135,6 +136,16 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
     OwnReplica(String nodeId, int number, Path directory) {
       this.nodeId = nodeId;
       this.applied = new ReplicaOfOne(number, directory, InstantSource.system());
+    }
+
+    @Override
+    public @Nullable String impairment() {
+      return null;
+    }
+
+    @Override
+    public @Nullable BrokerException diskFull() {
+      return null;
     }
 
     @Override

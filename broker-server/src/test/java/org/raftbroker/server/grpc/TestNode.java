@@ -176,6 +176,7 @@ public final class TestNode implements AutoCloseable {
                 quotas,
                 delivery,
                 () -> true,
+                List::of,
                 Activity::getDefaultInstance),
             peerService,
             new ClusterService(BootstrapResponse::getDefaultInstance, map),

@@ -259,7 +259,7 @@ class BrokerMetricsTest {
 
   @Test
   void theDiskOfTheDataIsShown(@TempDir Path dataDir) {
-    metrics.watch(dataDir);
+    metrics.watch(dataDir, 1 << 20);
 
     assertThat(scrape())
         .containsPattern("\nbroker_disk_free_bytes [0-9]")
@@ -268,7 +268,7 @@ class BrokerMetricsTest {
 
   @Test
   void aDiskThatCannotBeAskedIsNotCalledFull() {
-    metrics.watch(Path.of("not", "there"));
+    metrics.watch(Path.of("not", "there"), 1 << 20);
 
     assertThat(scrape()).contains("\nbroker_disk_free_bytes NaN\n");
   }

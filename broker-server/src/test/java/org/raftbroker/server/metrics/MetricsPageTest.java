@@ -57,7 +57,7 @@ class MetricsPageTest {
       metrics.watch(new Shards(List.of(new ScriptedShard(FOLLOWER))));
       metrics.watch(new ScriptedDelivery(1, new Lag(0, 0)));
       metrics.watch(StaticMembership.of(ALONE, List.of()));
-      metrics.watch(Path.of("."));
+      metrics.watch(Path.of("."), 1 << 20);
       metrics.watchClock(() -> 0);
       metrics.watchCertificate(() -> Instant.MAX);
       metrics.watchUnread(() -> 0);

@@ -46,6 +46,7 @@ public final class RocksStores implements AutoCloseable {
   private static final Pattern COPIED = Pattern.compile("CURRENT|(MANIFEST|OPTIONS)-\\d+");
 
   private static final long MIN_WRITE_BUFFER_BYTES = 4L << 20;
+  private static final long MAX_FILE_BYTES = 64L << 20;
 
   /**
    * How many new files are merged at a time. New files overlap if messages arrive on many subjects.
@@ -83,20 +84,29 @@ public final class RocksStores implements AutoCloseable {
 
   private final long journalBytes;
 
+  /** Creates what stores on a large disk share. */
   public RocksStores(StoreConfig config, int shards) {
-    this(config, shards, Journal.DEFAULT_BYTES);
+    this(config, shards, Long.MAX_VALUE, Long.MAX_VALUE);
   }
 
-  /** Limits the journal of each store to another size, so that tests can reach its end. */
-  public RocksStores(StoreConfig config, int shards, long journalBytes) {
-    this.journalBytes = journalBytes;
+  /**
+   * Creates what stores on a small disk share.
+   *
+   * @param journalBytes most disk space for the journal of each store
+   * @param mergeBytes disk space that one merge of files may need in addition to the files. Less
+   *     than a gigabyte makes buffers and files smaller, and writing slower
+   */
+  public RocksStores(StoreConfig config, int shards, long journalBytes, long mergeBytes) {
+    this.journalBytes = Math.min(journalBytes, Journal.DEFAULT_BYTES);
+    long bufferBytes =
+        Math.min(config.writeBufferBytes(), Math.max(2 * MIN_WRITE_BUFFER_BYTES, mergeBytes / 4));
     RocksDB.loadLibrary();
     // An eighth of the heap for all stores together.
     subjectBytes = Runtime.getRuntime().maxMemory() / 8 / shards;
     blockCache = new LRUCache(config.blockCacheBytes(), -1, false, INDEX_SHARE);
     // Not charged to the block cache: under load, the memtables would evict every block.
-    writeBufferAccount = new LRUCache(config.writeBufferBytes());
-    writeBuffers = new WriteBufferManager(config.writeBufferBytes(), writeBufferAccount);
+    writeBufferAccount = new LRUCache(bufferBytes);
+    writeBuffers = new WriteBufferManager(bufferBytes, writeBufferAccount);
     filter = new BloomFilter(10);
     Env.getDefault().setBackgroundThreads(BACKGROUND_THREADS);
     options =
@@ -114,22 +124,26 @@ public final class RocksStores implements AutoCloseable {
             .setMaxLogFileSize(1 << 20)
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
             .setStatsDumpPeriodSec(0);
-    long writeBufferBytes =
-        Math.max(MIN_WRITE_BUFFER_BYTES, config.writeBufferBytes() / (2L * shards));
+    long writeBufferBytes = Math.max(MIN_WRITE_BUFFER_BYTES, bufferBytes / (2L * shards));
     // A buffer takes its memory block by block. If the first blocks of all stores filled the shared
     // memory, every write would have to flush, and nothing else would progress.
-    long blockBytes = config.writeBufferBytes() / (BLOCKS * FAMILIES * shards);
+    long blockBytes = bufferBytes / (BLOCKS * FAMILIES * shards);
+    // New files are merged with a level of twice their size.
+    int mergedFiles = (int) Math.max(2, Math.min(mergeBytes / 3 / writeBufferBytes, MERGED_FILES));
     messageOptions =
         ColumnFamilyOptions.getColumnFamilyOptionsFromProps(inRows())
             .setWriteBufferSize(writeBufferBytes)
             .setArenaBlockSize(Math.min(writeBufferBytes / BLOCKS, blockBytes))
             .setMaxWriteBufferNumber(3)
-            .setLevel0FileNumCompactionTrigger(MERGED_FILES)
+            .setLevel0FileNumCompactionTrigger(mergedFiles)
             .setLevel0SlowdownWritesTrigger(2 * MERGED_FILES)
             .setLevel0StopWritesTrigger(3 * MERGED_FILES)
             // This level is rewritten each time that new files are merged into it, so it should not
             // be much larger than all of them together.
-            .setMaxBytesForLevelBase(2L * MERGED_FILES * writeBufferBytes)
+            .setMaxBytesForLevelBase(2L * mergedFiles * writeBufferBytes)
+            // Further down, a file is merged with about ten of the next level.
+            .setTargetFileSizeBase(Math.min(mergeBytes / 12, MAX_FILE_BYTES))
+            .setMaxCompactionBytes(Math.min(mergeBytes, 25 * MAX_FILE_BYTES))
             // The same for all levels, so that a file that overlaps no other moves down unchanged.
             // RocksDB stores blocks uncompressed if compression does not make them smaller.
             .setCompressionType(CompressionType.LZ4_COMPRESSION)

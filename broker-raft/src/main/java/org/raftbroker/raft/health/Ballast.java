@@ -1,0 +1,55 @@
+package org.raftbroker.raft.health;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.concurrent.ThreadLocalRandom;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A file that only takes space. If another program fills the disk, the node deletes it, and so can
+ * still elect a leader and purge. CockroachDB has such a file, too. One thread at a time.
+ */
+final class Ballast {
+  private static final Logger log = LoggerFactory.getLogger(Ballast.class);
+
+  /** The file grows in steps, so that it does not delay the log's fsyncs. */
+  private static final int STEP_BYTES = 1 << 20;
+
+  /** A program that is filling the disk would take the ballast's space, too; it soon gives up. */
+  static final long PATIENCE_MILLIS = 2_000;
+
+  /** On a disk with much room, the file can wait for this long; many nodes live shorter. */
+  private static final long DELAY_MILLIS = 5 * 60_000;
+
+  private static final long MUCH_ROOM_RESERVES = 10;
+
+  private final File file;
+  private final DiskBudget budget;
+  private long ageMillis;
+  private long fullMillis;
+
+  Ballast(Path file, DiskBudget budget) {
+    this.file = file.toFile();
+    this.budget = budget;
+  }
+
+  /** Deletes the file if the disk stays full, and lets it grow while the disk has room. */
+  void adjust(long freeBytes, long millisSinceLast) throws IOException {
+    fullMillis = freeBytes < budget.ballastBytes() / 2 ? fullMillis + millisSinceLast : 0;
+    if (fullMillis >= PATIENCE_MILLIS && Files.deleteIfExists(file.toPath())) {
+      log.atWarn().addKeyValue("freeBytes", freeBytes).log("the disk is full; ballast deleted");
+    }
+    ageMillis += millisSinceLast;
+    if (freeBytes > budget.reserveBytes() + budget.ballastBytes()
+        && (freeBytes < MUCH_ROOM_RESERVES * budget.reserveBytes() || ageMillis > DELAY_MILLIS)
+        && file.length() < budget.ballastBytes()) {
+      byte[] step = new byte[STEP_BYTES];
+      ThreadLocalRandom.current().nextBytes(step); // a file system may compress zeros
+      Files.write(file.toPath(), step, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    }
+  }
+}

@@ -1,0 +1,159 @@
+package org.raftbroker.raft.health;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Watches the disk of the data directory: its free space, and how long it takes to write and fsync
+ * a small file. That probe is the same on every node, whatever its role and load, so nodes can
+ * compare their disks. Two threads of its own touch the disk; the accessors never block.
+ */
+public final class Disk implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Disk.class);
+
+  private static final long PERIOD_MILLIS = 1_000;
+
+  /** Close to the reserve, the free space is measured this often. */
+  private static final long MIN_PERIOD_MILLIS = 50;
+
+  /** No node fills its disk faster: 2 GB a second. */
+  private static final long MAX_BYTES_PER_MILLI = 2_000_000;
+
+  /** So many probes are remembered; a pause of the disk or the process delays only a few. */
+  private static final int PROBES = 5;
+
+  private final Path probeFile;
+  private final FileStore store;
+  private final DiskBudget budget;
+  private final Ballast ballast;
+  private final ScheduledExecutorService threads;
+
+  // Only touched by the probe.
+  private final long[] probeMillis = new long[PROBES];
+  private boolean isFailing;
+
+  private volatile long freeBytes;
+  private volatile boolean isLow;
+  private volatile long typicalMillis;
+  private volatile long fastestMillis;
+  private volatile long probeSteps; // odd during a probe
+
+  /** Measures the disk of an existing directory. If it is full, deletes the ballast at once. */
+  public Disk(Path directory, DiskConfig config, ThreadFactory threads) throws IOException {
+    this.probeFile = directory.resolve("probe");
+    this.store = Files.getFileStore(directory);
+    this.budget = DiskBudget.of(store.getTotalSpace(), config);
+    this.ballast = new Ballast(directory.resolve("ballast"), budget);
+    this.threads = Executors.newScheduledThreadPool(2, threads);
+    measure(Ballast.PATIENCE_MILLIS);
+  }
+
+  public void start() {
+    measureLater();
+    var unused =
+        threads.scheduleWithFixedDelay(this::probe, 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
+  private void measureLater() {
+    long untilLow = (freeBytes - budget.reserveBytes()) / MAX_BYTES_PER_MILLI;
+    long millis = Math.max(MIN_PERIOD_MILLIS, Math.min(untilLow, PERIOD_MILLIS));
+    var unused =
+        threads.schedule(
+            () -> {
+              measure(millis);
+              measureLater();
+            },
+            millis,
+            TimeUnit.MILLISECONDS);
+  }
+
+  private void measure(long millisSinceLast) {
+    try {
+      freeBytes = store.getUsableSpace();
+      // It takes a little more to resume, so that publishing does not stop and start all the time.
+      boolean low = freeBytes < budget.reserveBytes() + (isLow ? budget.reserveBytes() / 8 : 0);
+      if (low != isLow) {
+        isLow = low;
+        log.atLevel(low ? Level.WARN : Level.INFO)
+            .addKeyValue("freeBytes", freeBytes)
+            .addKeyValue("reserveBytes", budget.reserveBytes())
+            .log(low ? "the disk has reached its reserve" : "the disk has room again");
+      }
+      ballast.adjust(freeBytes, millisSinceLast);
+    } catch (IOException e) {
+      log.atDebug().setCause(e).log("cannot measure the disk; the probe reports a failing one");
+    }
+  }
+
+  private void probe() {
+    long step = probeSteps;
+    probeSteps = step + 1;
+    long beganNanos = System.nanoTime();
+    try (FileChannel file =
+        FileChannel.open(probeFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+      file.write(ByteBuffer.allocate(Long.BYTES).putLong(0, step));
+      file.force(false);
+      isFailing = false;
+    } catch (IOException e) {
+      // Replicas stop by themselves when they cannot write.
+      log.atLevel(isFailing || threads.isShutdown() ? Level.DEBUG : Level.WARN)
+          .addKeyValue("problem", e)
+          .log("cannot write to the disk");
+      isFailing = true;
+    }
+    probeMillis[(int) (step / 2 % PROBES)] =
+        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNanos);
+    long[] sorted = Arrays.stream(probeMillis).sorted().toArray();
+    fastestMillis = sorted[0];
+    typicalMillis = sorted[PROBES / 2];
+    probeSteps = step + 2;
+  }
+
+  public DiskBudget budget() {
+    return budget;
+  }
+
+  /** Returns the bytes that this node may still write. */
+  public long freeBytes() {
+    return freeBytes;
+  }
+
+  /** Returns whether the free space is below the reserve. */
+  public boolean isLow() {
+    return isLow;
+  }
+
+  /** Returns how long the last probes took, typically. */
+  public long typicalMillis() {
+    return typicalMillis;
+  }
+
+  /** Returns how long the last probes took at least. */
+  public long fastestMillis() {
+    return fastestMillis;
+  }
+
+  /** Tells a stall whether a probe is in progress, and whether it is still the same one. */
+  public void report(Stall stall) {
+    long step = probeSteps;
+    stall.observe(step % 2 == 1, step);
+  }
+
+  @Override
+  public void close() {
+    threads.shutdownNow();
+  }
+}

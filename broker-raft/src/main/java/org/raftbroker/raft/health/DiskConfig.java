@@ -1,0 +1,22 @@
+package org.raftbroker.raft.health;
+
+import static org.raftbroker.config.ConfigSection.GIB;
+import static org.raftbroker.config.ConfigSection.MIB;
+
+import org.raftbroker.config.ConfigSection;
+
+/**
+ * The disk of the data directory. YAML section {@code disk}.
+ *
+ * @param reserveBytes free space below which publishes are refused; 16 MiB to 16 TiB. The default,
+ *     0, lets {@link DiskBudget} choose it
+ */
+public record DiskConfig(long reserveBytes) {
+  public static final DiskConfig DEFAULT = new DiskConfig(0);
+
+  /** Reads the section; problems are collected in {@code yaml}. */
+  public static DiskConfig read(ConfigSection yaml) {
+    return new DiskConfig(
+        yaml.bytes("reserveBytes", DEFAULT.reserveBytes, 16L * MIB, 16_384 * GIB));
+  }
+}

@@ -1,0 +1,155 @@
+package org.raftbroker.raft.ratis;
+
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.health.Disk;
+import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Bounds the disk space of a replica. It takes a snapshot when the log has grown, and drops the log
+ * before it. Deleted messages are in three places: the store's files, the snapshot's links to them,
+ * and the log. So a store that has shrunk is compacted, and a snapshot follows.
+ *
+ * <p>One thread calls {@link #limitLog}, another one {@link #compactStore}. Both block.
+ */
+final class LogCompaction {
+  private static final Logger log = LoggerFactory.getLogger(LogCompaction.class);
+
+  /** Less disk space is not worth a snapshot, and a shorter log is not worth dropping. */
+  private static final long MIN_BYTES = 4L << 20;
+
+  /** A snapshot is renewed once it alone holds this part of the store's size. */
+  private static final long STORE_PER_PINNED = 16;
+
+  /** A busy shard takes snapshots more often anyway. */
+  private static final long PINNED_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private final RatisReplica replica;
+  private final ReplicatedShard shard;
+  private final RaftConfig config;
+  private final Disk disk;
+
+  // Only touched by limitLog.
+  private @Nullable ShardStateMachine snapshotted;
+  private long droppableIndex = RaftLog.INVALID_LOG_INDEX;
+  private long checkedNanos = System.nanoTime();
+
+  private volatile boolean holdsGarbage;
+
+  LogCompaction(RatisReplica replica, ReplicatedShard shard, RaftConfig config, Disk disk) {
+    this.replica = replica;
+    this.shard = shard;
+    this.config = config;
+    this.disk = disk;
+  }
+
+  void compactStore() {
+    RocksShardStore store = replica.reader.store();
+    if (store != null && replica.isIntact() && store.compact(disk.isLow())) {
+      holdsGarbage = true;
+    }
+  }
+
+  void limitLog() throws IOException {
+    ShardStateMachine machine = replica.stateMachine();
+    RaftServer.Division division = replica.group.running();
+    if (machine == null || division == null || machine != division.getStateMachine()) {
+      return;
+    }
+    if (replica.isIntact() && isSnapshotDue(machine) && !isWaitingForFollower(machine)) {
+      snapshot(machine);
+    }
+    if (machine == snapshotted) {
+      dropSome(machine, division.getRaftLog());
+    }
+  }
+
+  private boolean isSnapshotDue(ShardStateMachine machine) throws IOException {
+    if (disk.isLow() || System.nanoTime() - checkedNanos > PINNED_CHECK_NANOS) {
+      checkedNanos = System.nanoTime();
+      long tolerated = disk.isLow() ? 0 : replica.reader.extent().diskBytes() / STORE_PER_PINNED;
+      if (machine.pinnedBytes() >= Math.max(MIN_BYTES, tolerated)) {
+        holdsGarbage = true;
+      }
+    }
+    return holdsGarbage
+        || machine.bytesSinceSnapshot.get() >= config.snapshotEveryBytes()
+        || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
+  }
+
+  /**
+   * Returns whether the snapshot must wait because a follower is being sent the latest one, or the
+   * log after it. A new snapshot would remove both, and the follower would start again, endlessly
+   * while clients publish. The wait ends when the log has grown to a quarter of the free disk
+   * space, or the disk has reached its reserve.
+   */
+  private boolean isWaitingForFollower(ShardStateMachine machine) {
+    return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.keepEntries())
+        && machine.bytesSinceSnapshot.get() < disk.freeBytes() / 4
+        && !disk.isLow();
+  }
+
+  private long followerLag() {
+    return replica.group.largestLag(id -> !replica.health.holdsBack(id));
+  }
+
+  private void snapshot(ShardStateMachine machine) throws IOException {
+    boolean heldGarbage = holdsGarbage;
+    holdsGarbage = false;
+    try {
+      if (!machine.snapshot() && heldGarbage) {
+        holdsGarbage = true;
+        var unused = shard.writeEmptyEntry(); // a snapshot is named after its last entry
+        return;
+      }
+    } catch (IOException | StoreException e) {
+      if (heldGarbage) {
+        holdsGarbage = true;
+      }
+      log.atWarn()
+          .setCause(e)
+          .addKeyValue("shard", replica.number)
+          .log("snapshot failed; the log grows until one succeeds");
+      if (e instanceof StoreException failure && failure.isDamage()) {
+        replica.damaged(failure);
+      }
+      return;
+    }
+    checkedNanos = System.nanoTime();
+    snapshotted = machine;
+    droppableIndex = firstKept(machine.snapshotIndex());
+  }
+
+  /**
+   * Returns the first entry to keep. Some stay for followers that return: a limited number, of at
+   * most a quarter of the bytes between two snapshots, and no more than the snapshot itself has.
+   */
+  private long firstKept(long snapshotIndex) throws IOException {
+    long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
+    long byBytes =
+        replica.logFiles.firstWithin(
+            snapshotIndex, Math.min(config.snapshotEveryBytes() / 4, storeBytes));
+    long applied = replica.appliedIndex();
+    long needed = disk.isLow() ? applied : applied - followerLag();
+    return Math.max(applied - config.keepEntries(), Math.min(byBytes, needed));
+  }
+
+  private void dropSome(ShardStateMachine machine, RaftLog raftLog) throws IOException {
+    if (machine.snapshotsBeingSent.get() == 0 || disk.isLow()) {
+      machine.deleteOldSnapshots();
+    }
+    long index = replica.logFiles.nextToDrop(Math.min(droppableIndex, machine.snapshotIndex()));
+    if (index >= 0) {
+      var unused = raftLog.purge(index); // Ratis logs a failure
+    } else if (machine.snapshotsBeingSent.get() == 0) {
+      snapshotted = null;
+    }
+  }
+}

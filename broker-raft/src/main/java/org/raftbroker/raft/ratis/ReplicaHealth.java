@@ -1,0 +1,190 @@
+package org.raftbroker.raft.ratis;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.proto.cluster.HealthReport;
+import org.raftbroker.proto.cluster.HealthRequest;
+import org.raftbroker.raft.health.Disk;
+import org.raftbroker.raft.health.Health;
+import org.raftbroker.raft.health.ShardHealth;
+import org.raftbroker.raft.health.Stall;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * How well a replica does, and what it has heard from the others: a leader from its followers, a
+ * follower from its leader. Touches no disk and takes no lock of Ratis, because it must work while
+ * the disk hangs. {@link Leadership} calls {@link #check}; any thread may call the rest.
+ */
+final class ReplicaHealth {
+  private static final Logger log = LoggerFactory.getLogger(ReplicaHealth.class);
+
+  /** A follower reports every second, unless it is stuck in a write. */
+  private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** A disk is slow if each write takes this part of the time that counts as a stall. */
+  private static final long SLOW_PER_STALL = 16;
+
+  private final String selfId;
+  private final RatisReplica replica;
+  private final Disk disk;
+  private final long stallLimitMillis;
+  private final Map<String, Report> reportByFollower = new ConcurrentHashMap<>();
+
+  // Only touched by check.
+  private final Stall writing = new Stall(Leadership.PERIOD_MILLIS);
+  private final Stall applying = new Stall(Leadership.PERIOD_MILLIS);
+
+  private volatile long stallMillis;
+  private volatile HealthRequest fromLeader = HealthRequest.getDefaultInstance();
+  private volatile @Nullable String impairment;
+  private volatile boolean givesWay;
+  private volatile ShardHealth shard;
+
+  /** Set by {@link Leadership}: whether this replica asks to lead. */
+  volatile boolean wantsToLead;
+
+  /** Set by {@link Leadership}: whether this leader sends nothing, so that it is replaced. */
+  volatile boolean isMuted;
+
+  private record Report(Health health, long receivedNanos) {}
+
+  ReplicaHealth(String selfId, RatisReplica replica, Disk disk, long stallLimitMillis) {
+    this.selfId = selfId;
+    this.replica = replica;
+    this.disk = disk;
+    this.stallLimitMillis = stallLimitMillis;
+    this.shard = new ShardHealth(selfId, own(true), 0, Map.of(), 1);
+  }
+
+  /** Observes the replica; call it once in each period. Returns the shard's health. */
+  ShardHealth check() {
+    applying.observe(replica.isIntact() && replica.isApplying(), replica.appliedIndex());
+    disk.report(writing);
+    stallMillis = replica.isIntact() ? Math.max(writing.millis(), applying.millis()) : 0;
+    boolean isLeader = replica.group.isLeader();
+    if (isLeader || !replica.isIntact()) {
+      fromLeader = HealthRequest.getDefaultInstance();
+    }
+    if (!isLeader) {
+      reportByFollower.clear();
+    }
+    record(findImpairment());
+    boolean gaveWay = givesWay;
+    givesWay = !isLeader && (isStalled() || fromLeader.getHeldBack());
+    if (givesWay != gaveWay) {
+      replica.tellWhetherItServes();
+    }
+    return update();
+  }
+
+  private @Nullable String findImpairment() {
+    HealthRequest leader = fromLeader;
+    if (isStalled()) {
+      return writing.millis() >= applying.millis()
+          ? "cannot write: the disk has hung for seconds"
+          : "has applied no entry for seconds";
+    }
+    if (leader.getHeldBack()) {
+      return "is sent no entries, because this node's disk is nearly full; free some space";
+    }
+    return leader.hasLeader() && Health.of(leader.getLeader()).isMuchFasterThan(slowMillis())
+        ? "has a much slower disk than its leader"
+        : null;
+  }
+
+  private void record(@Nullable String found) {
+    if (found != null && !found.equals(impairment)) {
+      log.atWarn()
+          .addKeyValue("shard", replica.number)
+          .addKeyValue("problem", found)
+          .log("replica cannot keep up");
+    } else if (found == null && impairment != null) {
+      log.atInfo().addKeyValue("shard", replica.number).log("replica keeps up again");
+    }
+    impairment = found;
+  }
+
+  private synchronized ShardHealth update() {
+    List<String> voters = replica.group.voters();
+    Map<String, Health> followers = new HashMap<>();
+    reportByFollower.forEach(
+        (id, report) -> {
+          if (voters.contains(id) && System.nanoTime() - report.receivedNanos < FRESH_NANOS) {
+            followers.put(id, report.health);
+          }
+        });
+    shard = new ShardHealth(selfId, own(true), slowMillis(), followers, voters.size());
+    return shard;
+  }
+
+  private Health own(boolean reachesLeader) {
+    return new Health(
+        disk.freeBytes(),
+        disk.budget().reserveBytes(),
+        disk.isLow(),
+        Math.max(stallMillis, disk.typicalMillis()),
+        reachesLeader,
+        wantsToLead);
+  }
+
+  /** See {@link ShardHealth#slowMillis}. */
+  private long slowMillis() {
+    if (isStalled()) {
+      return stallMillis;
+    }
+    return disk.fastestMillis() >= stallLimitMillis / SLOW_PER_STALL ? disk.fastestMillis() : 0;
+  }
+
+  boolean isStalled() {
+    return stallMillis >= stallLimitMillis;
+  }
+
+  /** Returns what the leader sends to ask a follower for its report. */
+  HealthRequest request(String followerId) {
+    return HealthRequest.newBuilder()
+        .setShard(replica.number)
+        .setLeader(own(true).toProto())
+        .setHeldBack(holdsBack(followerId))
+        .build();
+  }
+
+  /** Answers the leader's request. */
+  HealthReport answer(HealthRequest request, boolean reachesLeader) {
+    fromLeader = request;
+    return own(reachesLeader).toProto();
+  }
+
+  /** Records a follower's answer. */
+  void heard(String followerId, Health health) {
+    reportByFollower.put(followerId, new Report(health, System.nanoTime()));
+    update();
+  }
+
+  /** Does what {@link ShardHealth#holdsBack} does. */
+  boolean holdsBack(String followerId) {
+    return shard.holdsBack(followerId);
+  }
+
+  /** Does what {@link RatisReplica#diskFull} does. */
+  @Nullable BrokerException diskFull() {
+    ShardHealth known = shard;
+    // A small disk can fill between two checks.
+    return (known.leader().isLow() == disk.isLow() ? known : update()).diskFull().orElse(null);
+  }
+
+  /** Returns why the replica cannot keep up; null if it can. */
+  @Nullable String impairment() {
+    return impairment;
+  }
+
+  /** Returns whether this follower gets no further, so that its node should read elsewhere. */
+  boolean givesWay() {
+    return givesWay;
+  }
+}

@@ -1,0 +1,38 @@
+package org.raftbroker.raft.health;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+import org.raftbroker.raft.GroupCommitConfig;
+import org.raftbroker.raft.ratis.RaftConfig;
+
+final class DiskBudgetTest {
+  private static final long MIB = 1 << 20;
+  private static final long GIB = 1 << 30;
+
+  @Test
+  void theReserveFollowsTheSizeOfTheDisk() {
+    assertThat(of(200 * MIB).reserveBytes()).isEqualTo(50 * MIB);
+    assertThat(of(400 * MIB).reserveBytes()).isEqualTo(96 * MIB);
+    assertThat(of(10 * GIB).reserveBytes()).isEqualTo(GIB);
+    assertThat(of(4_000 * GIB).reserveBytes()).isEqualTo(2 * GIB);
+  }
+
+  @Test
+  void aConfiguredReserveIsTakenAsItIs() {
+    assertThat(DiskBudget.of(GIB, new DiskConfig(700 * MIB)).reserveBytes()).isEqualTo(700 * MIB);
+  }
+
+  @Test
+  void twentyGibibytesLimitNoDefault() {
+    DiskBudget budget = of(20 * GIB);
+
+    assertThat(budget.logBytes(1)).isGreaterThanOrEqualTo(RaftConfig.DEFAULT.snapshotEveryBytes());
+    assertThat(budget.pendingBytes(1))
+        .isGreaterThanOrEqualTo(GroupCommitConfig.DEFAULT.maxPendingBytes());
+  }
+
+  private static DiskBudget of(long totalBytes) {
+    return DiskBudget.of(totalBytes, DiskConfig.DEFAULT);
+  }
+}

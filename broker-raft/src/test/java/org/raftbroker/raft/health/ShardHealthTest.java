@@ -1,0 +1,124 @@
+package org.raftbroker.raft.health;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.raft.health.ShardHealth.Cause;
+import org.raftbroker.raft.health.ShardHealth.HandOver;
+
+final class ShardHealthTest {
+  private static final long RESERVE = 1_000;
+  private static final Health WELL = free(10 * RESERVE);
+  private static final Health LOW = free(RESERVE - 1);
+  private static final Health NEARLY_FULL = free(RESERVE / 4);
+  private static final Health CUT_OFF = new Health(10 * RESERVE, RESERVE, false, 1, false, false);
+  private static final Health PREFERRED = new Health(10 * RESERVE, RESERVE, false, 1, true, true);
+
+  @Test
+  void aWellShardChangesNothing() {
+    ShardHealth shard = of(WELL, WELL, WELL);
+
+    assertThat(shard.handOver()).isEmpty();
+    assertThat(shard.diskFull()).isEmpty();
+    assertThat(shard.holdsBack("n2")).isFalse();
+  }
+
+  @Test
+  void aMuchSlowerLeaderHandsOverToTheFastestFollower() {
+    assertThat(of(taking(400), taking(9), taking(3)).handOver())
+        .contains(new HandOver(Cause.SLOW, List.of("n3", "n2")));
+  }
+
+  @Test
+  void aLeaderStaysIfAllDisksAreSlow() {
+    assertThat(of(taking(900), taking(300), taking(500)).handOver()).isEmpty();
+    assertThat(of(taking(9_000), taking(8_000), taking(2_500)).handOver()).isEmpty();
+  }
+
+  @Test
+  void aFastLeaderStaysAlthoughItsFollowersAreMuchFaster() {
+    assertThat(of(taking(20), taking(1), taking(1)).handOver()).isEmpty();
+  }
+
+  @Test
+  void aSlowLeaderStaysIfTheOthersAreNoMajorityWithoutIt() {
+    assertThat(of(taking(400), taking(400), WELL).handOver()).isEmpty();
+    assertThat(new ShardHealth("n1", taking(400), 400, Map.of("n2", WELL), 3).handOver()).isEmpty();
+  }
+
+  @Test
+  void aLeaderHandsOverOnlyIfMostNodesCannotReachIt() {
+    assertThat(of(WELL, CUT_OFF, WELL).handOver()).isEmpty();
+    assertThat(of(WELL, CUT_OFF, CUT_OFF).handOver().map(HandOver::cause))
+        .contains(Cause.UNREACHABLE);
+  }
+
+  @Test
+  void thePreferredLeaderGetsWhatItAsksFor() {
+    assertThat(of(WELL, WELL, PREFERRED).handOver())
+        .contains(new HandOver(Cause.NOT_PREFERRED, List.of("n3")));
+  }
+
+  @Test
+  void aLeaderThatAloneIsLowOnSpaceHandsOver() {
+    assertThat(of(LOW, WELL, WELL).handOver().map(HandOver::cause)).contains(Cause.LOW_ON_SPACE);
+  }
+
+  @Test
+  void disksThatFillTogetherRefusePublishesAndKeepTheirLeader() {
+    ShardHealth shard = of(LOW, free(RESERVE + 10), free(RESERVE + 20));
+
+    assertThat(shard.handOver()).isEmpty();
+    BrokerException refusal = shard.diskFull().orElseThrow();
+    assertThat(refusal.reason()).isEqualTo(Reason.DISK_FULL);
+    assertThat(refusal).hasMessageContainingAll("node n1", "999 bytes free", "purge");
+  }
+
+  @Test
+  void aFollowersDiskRefusesPublishesOnlyIfTheMajorityNeedsIt() {
+    assertThat(of(WELL, LOW, WELL).diskFull()).isEmpty();
+    assertThat(of(WELL, LOW, LOW).diskFull()).isPresent();
+    assertThat(new ShardHealth("n1", WELL, 0, Map.of("n3", LOW), 3).diskFull().orElseThrow())
+        .hasMessageContaining("node n3");
+  }
+
+  @Test
+  void silentFollowersAreNotTakenForFullOnes() {
+    assertThat(new ShardHealth("n1", WELL, 0, Map.of(), 3).diskFull()).isEmpty();
+  }
+
+  @Test
+  void aNearlyFullFollowerIsHeldBackUnlessAPurgeWouldNeedIt() {
+    assertThat(of(WELL, LOW, WELL).holdsBack("n2")).isFalse();
+    assertThat(of(LOW, NEARLY_FULL, LOW).holdsBack("n2")).isTrue();
+    assertThat(of(WELL, NEARLY_FULL, NEARLY_FULL).holdsBack("n2")).isFalse();
+  }
+
+  @Test
+  void aReportSurvivesTheWire() {
+    for (Health health : List.of(LOW, CUT_OFF, PREFERRED, taking(7))) {
+      assertThat(Health.of(health.toProto())).isEqualTo(health);
+    }
+  }
+
+  private static ShardHealth of(Health leader, Health n2, Health n3) {
+    return new ShardHealth(
+        "n1",
+        leader,
+        leader.delayMillis() > 200 ? leader.delayMillis() : 0,
+        Map.of("n2", n2, "n3", n3),
+        3);
+  }
+
+  private static Health free(long bytes) {
+    return new Health(bytes, RESERVE, bytes < RESERVE, 1, true, false);
+  }
+
+  private static Health taking(long millis) {
+    return new Health(10 * RESERVE, RESERVE, false, millis, true, false);
+  }
+}

@@ -1,0 +1,104 @@
+package org.raftbroker.raft.ratis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.raftbroker.raft.ratis.ThreeReplicas.PATIENCE;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.ReplicatedShard;
+
+/** In the past, a leader stayed as long as it sent heartbeats, and every publish failed. */
+@Execution(ExecutionMode.CONCURRENT)
+class LeadershipTest {
+  private static final Subject ORDERS = new Subject("orders");
+
+  @TempDir Path directory;
+  private ThreeReplicas cluster;
+
+  @BeforeEach
+  void startWithThePreferredLeader() throws IOException {
+    cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT);
+    await().atMost(PATIENCE).until(() -> cluster.awaitLeader(0).equals("n1"));
+    cluster.node("n2").publish(ORDERS, "first");
+    cluster.awaitSameHead(ORDERS, 1);
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void aLeaderThatCannotApplyGivesWayUntilItCan() {
+    ThreeReplicas.Node stuck = cluster.node("n1");
+    stuck.applying.lock();
+    try {
+      assertThat(cluster.node("n2").publish(ORDERS, "a").id(0)).isEqualTo(2);
+      assertThat(cluster.node("n3").publish(ORDERS, "b").id(0)).isEqualTo(3);
+
+      await().atMost(PATIENCE).until(() -> !shard("n1").servesHere());
+      assertThat(shard("n1").impairment()).contains("has applied no entry");
+      assertThat(stuck.body(ORDERS, 3)).as("read at another replica").isEqualTo("b");
+    } finally {
+      stuck.applying.unlock();
+    }
+
+    await().atMost(PATIENCE).until(() -> shard("n1").leads());
+    assertThat(shard("n1").impairment()).isNull();
+  }
+
+  @Test
+  void theLeaderStaysIfNoReplicaCanApply() {
+    long term = shard("n1").status().term();
+    cluster.running().forEach(node -> node.applying.lock());
+    try {
+      var unused = shard("n1").publish(List.of(ThreeReplicas.message(ORDERS, "stops them")));
+      await().atMost(PATIENCE).until(() -> shard("n1").impairment() != null);
+
+      await().during(Duration.ofSeconds(3)).until(() -> shard("n2").status().term() == term);
+    } finally {
+      cluster.running().forEach(node -> node.applying.unlock());
+    }
+  }
+
+  @Test
+  void aLeaderThatTheOthersCannotReachIsReplacedUntilTheyCan() {
+    cluster.unreachable.add("n1");
+
+    assertThat(cluster.node("n2").publish(ORDERS, "a").id(0)).isEqualTo(2);
+    assertThat(cluster.node("n1").publish(ORDERS, "b").id(0)).isEqualTo(3);
+    await()
+        .during(Duration.ofSeconds(12)) // longer than its rest
+        .atMost(PATIENCE)
+        .until(() -> !shard("n1").leads());
+
+    cluster.unreachable.clear();
+    await().atMost(PATIENCE).until(() -> shard("n1").leads());
+  }
+
+  @Test
+  void nodesThatReachNoLeaderSaySoAndKeepTheOneThatTheyHave() {
+    long term = shard("n1").status().term();
+    cluster.unreachable.addAll(ThreeReplicas.IDS);
+
+    await().atMost(PATIENCE).until(() -> shard("n2").impairment() != null);
+
+    assertThat(shard("n2").impairment()).contains("does not answer this node");
+    assertThat(shard("n1").impairment()).isNull();
+    await().during(Duration.ofSeconds(3)).until(() -> shard("n2").status().term() == term);
+  }
+
+  private ReplicatedShard shard(String id) {
+    return cluster.node(id).shard(0);
+  }
+}

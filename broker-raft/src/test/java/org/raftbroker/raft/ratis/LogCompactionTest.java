@@ -1,0 +1,106 @@
+package org.raftbroker.raft.ratis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.raftbroker.raft.ratis.ThreeReplicas.PATIENCE;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.ReplicatedShard;
+
+/** In the past, only new messages freed the disk space of deleted ones. */
+class LogCompactionTest {
+  private static final int MIB = 1 << 20;
+  private static final int MESSAGES = 30;
+  private static final Subject KEPT = new Subject("kept");
+  private static final Subject ORDERS = new Subject("orders");
+
+  /** What stays of the log, and the kept message. */
+  private static final long EMPTY_BYTES = 12 * MIB;
+
+  @TempDir Path directory;
+  private final Random random = new Random(1);
+
+  @Test
+  void deletingPurgingAndExpiryEachFreeTheDiskOfAnIdleShard() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      ReplicatedShard shard = cluster.node("n2").shard(0);
+      cluster.node("n1").publish(KEPT, "stays");
+
+      fill(shard, 0);
+      assertThat(bytes("n2", "")).isGreaterThan(MESSAGES * MIB);
+      shard.delete(ORDERS).join();
+      awaitEmpty();
+
+      fill(shard, 0);
+      shard.purge(ORDERS, 2 * MESSAGES - 1).join();
+      awaitEmpty();
+
+      fill(shard, 1);
+      awaitEmpty();
+      assertThat(cluster.node("n3").body(KEPT, 1)).isEqualTo("stays");
+    }
+  }
+
+  /** In the past, 2,000 entries stayed, whatever their size. */
+  @Test
+  void theLogBeforeASnapshotIsBoundedInBytes() throws IOException {
+    RaftConfig often =
+        new RaftConfig(
+            Duration.ofMillis(700), 2 * MIB, 96 * MIB, 4 * MIB, 200_000, 2_000, 64 * MIB);
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, often)) {
+      fill(cluster.node("n1").shard(0), 0);
+
+      await().atMost(PATIENCE).ignoreExceptions().until(() -> bytes("n2", "log_") < EMPTY_BYTES);
+    }
+  }
+
+  private void fill(ReplicatedShard shard, int expirationSeconds) {
+    byte[] body = new byte[MIB];
+    for (int i = 0; i < MESSAGES; i++) {
+      random.nextBytes(body);
+      shard
+          .publish(
+              List.of(
+                  new NewMessage(
+                      ORDERS, ByteString.copyFrom(body), expirationSeconds, Map.of(), null)))
+          .join();
+    }
+  }
+
+  private void awaitEmpty() {
+    await()
+        .atMost(Duration.ofMinutes(2))
+        .ignoreExceptionsInstanceOf(UncheckedIOException.class) // files disappear meanwhile
+        .until(() -> ThreeReplicas.IDS.stream().allMatch(id -> bytes(id, "") < EMPTY_BYTES));
+  }
+
+  /** Returns the size of a node's files whose names begin so; hard links count once. */
+  private long bytes(String node, String prefix) {
+    Map<Object, Long> sizes = new HashMap<>();
+    try (Stream<Path> all = Files.walk(directory.resolve(node))) {
+      for (Path file : all.toList()) {
+        String name = file.getFileName().toString();
+        if (name.startsWith(prefix) && !name.equals("ballast")) {
+          sizes.put(Files.getAttribute(file, "fileKey"), Files.size(file));
+        }
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return sizes.values().stream().mapToLong(Long::longValue).sum();
+  }
+}

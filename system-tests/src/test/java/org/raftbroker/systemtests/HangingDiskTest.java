@@ -1,0 +1,55 @@
+package org.raftbroker.systemtests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestReporter;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.load.Load;
+import org.raftbroker.systemtests.load.LoadPlan;
+
+/**
+ * The leader's file system is frozen under load. In the past, it went on sending heartbeats, every
+ * publish failed, and all nodes said that they were ready.
+ */
+@Tag("system")
+class HangingDiskTest {
+  private static final Duration BOUND = Duration.ofMinutes(1);
+
+  @TempDir Path directory;
+  @RegisterExtension final OwnCluster own = new OwnCluster();
+  @RegisterExtension final SmallDisks disks = new SmallDisks();
+
+  @Test
+  void theOthersTakeOverBeforeAPublishTimesOut(TestReporter reporter) throws InterruptedException {
+    LocalCluster cluster =
+        own.start(new ClusterSpec(3, 1, ""), directory, place -> disks.onOwnDisk(place, 1_000));
+    try (Load load = Load.start(LoadPlan.mixed("hanging"), cluster.clients(), 11)) {
+      await().atMost(BOUND).until(() -> cluster.leaderOf(0) == 1); // the preferred one
+      load.awaitAcknowledged(100, BOUND);
+
+      disks.freeze(1);
+      try {
+        assertThat(cluster.client(2).publish("probe", "waits for the next leader")).isEqualTo(1);
+        assertThat(cluster.client(3).publish("probe", "does not")).isEqualTo(2);
+        assertThat(cluster.node(1).httpStatus("/readyz")).isEqualTo(503);
+        assertThat(cluster.node(1).readiness()).contains("the disk has hung");
+        load.awaitAcknowledged(200, BOUND);
+        assertThat(cluster.node(2).httpStatus("/readyz")).isEqualTo(200);
+      } finally {
+        disks.thaw();
+      }
+
+      cluster.awaitWhole();
+      load.awaitAcknowledged(100, BOUND);
+      Ending.good(load, reporter);
+    }
+  }
+}

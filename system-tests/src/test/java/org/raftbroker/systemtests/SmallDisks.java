@@ -1,0 +1,95 @@
+package org.raftbroker.systemtests;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.raftbroker.systemtests.cluster.NodePlace;
+
+/**
+ * Gives nodes an ext4 file system of their own, which a test can fill or freeze. Needs root and
+ * loop devices; without them, the test is skipped. The disks are removed after the test.
+ */
+final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
+  private final Map<String, Path> mountByNode = new HashMap<>();
+  private final Set<Path> frozen = new HashSet<>();
+
+  @Override
+  public void beforeEach(ExtensionContext context) {
+    assumeTrue(
+        "root".equals(System.getProperty("user.name"))
+            && Files.exists(Path.of("/dev/loop-control")),
+        "skipped: needs root and loop devices");
+  }
+
+  /** Returns the place with its data on a new disk. */
+  NodePlace onOwnDisk(NodePlace place, int mebibytes) {
+    Path mount = place.dataDirectory();
+    String image = mount + ".image";
+    try (RandomAccessFile file = new RandomAccessFile(image, "rw")) {
+      file.setLength((long) mebibytes << 20);
+      Files.createDirectories(mount);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    Command.run(List.of("mkfs.ext4", "-q", "-m", "0", image));
+    Command.run(List.of("mount", "-o", "loop", image, mount.toString()));
+    mountByNode.put(place.id(), mount);
+    return place.withDataDirectory(mount.resolve("data"));
+  }
+
+  long freeBytes(int n) {
+    return mount(n).toFile().getUsableSpace();
+  }
+
+  /** Takes all of a disk but so many bytes, as another program would. */
+  void fill(int n, long leftBytes) {
+    // Fails when the disk is full, which is the point.
+    Command.run(
+        List.of(
+            "sh",
+            "-c",
+            leftBytes == 0
+                ? "cat /dev/zero >>\"$0\" || true"
+                : "fallocate -l " + (freeBytes(n) - leftBytes) + " \"$0\"",
+            mount(n).resolve("filler").toString()));
+  }
+
+  void unfill(int n) throws IOException {
+    Files.delete(mount(n).resolve("filler"));
+  }
+
+  /** Makes every write to a disk wait. */
+  void freeze(int n) {
+    Command.run(List.of("fsfreeze", "--freeze", mount(n).toString()));
+    frozen.add(mount(n));
+  }
+
+  void thaw() {
+    frozen.forEach(mount -> Command.run(List.of("fsfreeze", "--unfreeze", mount.toString())));
+    frozen.clear();
+  }
+
+  private Path mount(int n) {
+    return mountByNode.getOrDefault("n" + n, Path.of("no disk for node " + n));
+  }
+
+  @Override
+  public void afterEach(ExtensionContext context) {
+    thaw();
+    // Lazily, because the nodes may end later than this method.
+    mountByNode.values().forEach(one -> Command.run(List.of("umount", "--lazy", one.toString())));
+    mountByNode.clear();
+  }
+}
