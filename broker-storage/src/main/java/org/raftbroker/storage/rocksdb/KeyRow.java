@@ -13,7 +13,8 @@ import org.raftbroker.storage.KeyState;
 
 /**
  * Idempotency keys that differ only in their last character, if that is an ASCII one: a row has at
- * most {@value #ALONE} of them. Any other key has a row of its own.
+ * most {@value #ALONE} of them. Any other key has a row of its own. A row holds each key for one
+ * subject only, so it stays small; see {@link #spill}.
  *
  * <p>A row stays encoded in memory. Nearly every key is new, so it is only appended; objects for
  * each key would keep the garbage collector busy.
@@ -21,10 +22,13 @@ import org.raftbroker.storage.KeyState;
 final class KeyRow {
   private static final int ALONE = 128;
 
+  /** The end of an entry that is no key: it says until when other rows have keys of this one. */
+  private static final int SPILLED = ALONE + 1;
+
   /** An end, three numbers of up to ten bytes, and a hash. */
   private static final int MAX_BYTES_OF_ONE = 40;
 
-  private final BitSet ends = new BitSet(ALONE + 1);
+  private final BitSet ends = new BitSet(SPILLED + 1);
   private byte[] encoded = {};
   private int length;
   private Known last = Known.NONE;
@@ -50,23 +54,43 @@ final class KeyRow {
   }
 
   @Nullable KeyState get(long subjectNumber, String key) {
-    int end = end(key);
-    if (ends.get(end)) {
-      for (Known known : decode(value())) {
-        if (known.end == end && known.subjectNumber == subjectNumber) {
-          return known.state;
-        }
-      }
-    }
-    return null;
+    Known known = find(end(key));
+    return known != null && known.subjectNumber == subjectNumber ? known.state : null;
+  }
+
+  /** Returns whether the row has this key for another subject. */
+  boolean isTakenFrom(long subjectNumber, String key) {
+    Known known = find(end(key));
+    return known != null && known.subjectNumber != subjectNumber;
+  }
+
+  private @Nullable Known find(int end) {
+    return ends.get(end)
+        ? decode(value()).stream().filter(known -> known.end == end).findFirst().orElseThrow()
+        : null;
   }
 
   void put(long subjectNumber, String key, KeyState state) {
-    int end = end(key);
-    if (ends.get(end)) {
-      retain(known -> known.end != end);
+    replace(new Known(end(key), subjectNumber, state));
+  }
+
+  /** Records that another row holds a key that was taken here, until a log time. */
+  void spill(long forgottenAtMillis) {
+    Known before = find(SPILLED);
+    if (before == null || before.state.forgottenAtMillis() < forgottenAtMillis) {
+      replace(new Known(SPILLED, 0, new KeyState(0, 0, forgottenAtMillis)));
     }
-    append(new Known(end, subjectNumber, state));
+  }
+
+  boolean hasSpilled() {
+    return ends.get(SPILLED);
+  }
+
+  private void replace(Known added) {
+    if (ends.get(added.end)) {
+      retain(known -> known.end != added.end);
+    }
+    append(added);
   }
 
   void forget(long nowMillis) {

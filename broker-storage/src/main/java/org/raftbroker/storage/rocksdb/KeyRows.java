@@ -22,7 +22,10 @@ import org.rocksdb.WriteBatch;
  * apply thread.
  */
 final class KeyRows {
-  /** Such a key belongs to one subject at a time; its use on another one replaces the first. */
+  /**
+   * If several subjects use the same such key, the first has it in the shared row, and the others
+   * in rows of their own. The shared row says so, which spares all other keys a second read.
+   */
   private static final char OF_ALL_SUBJECTS = '#';
 
   /** Heap bytes of a row without keys, and of its place in the map. */
@@ -40,7 +43,11 @@ final class KeyRows {
   /** The name of a row; {@code subjectNumber} is 0 if the row belongs to all subjects. */
   private record Name(long subjectNumber, String beginning) {
     static Name of(long subjectNumber, String key) {
-      return new Name(key.charAt(0) == OF_ALL_SUBJECTS ? 0 : subjectNumber, KeyRow.beginning(key));
+      return ofSubject(key.charAt(0) == OF_ALL_SUBJECTS ? 0 : subjectNumber, key);
+    }
+
+    static Name ofSubject(long subjectNumber, String key) {
+      return new Name(subjectNumber, KeyRow.beginning(key));
     }
   }
 
@@ -54,7 +61,11 @@ final class KeyRows {
 
   /** Returns the state of a key, even if it has expired; null if none is stored. */
   @Nullable KeyState find(long subjectNumber, String key) {
-    return row(Name.of(subjectNumber, key)).get(subjectNumber, key);
+    KeyRow row = row(Name.of(subjectNumber, key));
+    KeyState state = row.get(subjectNumber, key);
+    return state == null && row.hasSpilled()
+        ? row(Name.ofSubject(subjectNumber, key)).get(subjectNumber, key)
+        : state;
   }
 
   private KeyRow row(Name name) {
@@ -63,7 +74,7 @@ final class KeyRows {
       byte[] value = store.db.get(Rows.keyKey(name.subjectNumber, name.beginning));
       row = value == null ? new KeyRow() : KeyRow.of(value);
       recent.put(name, row);
-      recentBytes += ROW_BYTES + (long) KEY_BYTES * row.size();
+      recentBytes += ROW_BYTES + 2L * name.beginning.length() + (long) KEY_BYTES * row.size();
     }
     return row;
   }
@@ -82,6 +93,11 @@ final class KeyRows {
       long number = RocksShardStore.numberIn(changes, key.subject());
       Name name = Name.of(number, key.key());
       KeyRow row = changed.computeIfAbsent(name, this::row);
+      if (row.isTakenFrom(number, key.key())) {
+        row.spill(key.state().forgottenAtMillis());
+        name = Name.ofSubject(number, key.key());
+        row = changed.computeIfAbsent(name, this::row);
+      }
       if (row.isEmpty()) {
         unlisted.add(name);
       }
