@@ -119,7 +119,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
                         .execute(
                             failure != null
                                 ? () -> refuse.accept(subscribed.refusal(failure))
-                                : () -> begin(subscribed, firstId, whom, outbound, inPlace));
+                                : () -> begin(subscribed, start, firstId, whom, outbound, inPlace));
                   } catch (RejectedExecutionException e) {
                     refuse.accept(
                         new BrokerException(
@@ -132,6 +132,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   /** Runs on the outbound's executor. */
   private void begin(
       SubscribedSubject subscribed,
+      Start start,
       long firstId,
       Subscription.For whom,
       Outbound outbound,
@@ -139,7 +140,9 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     // The subject's head is known now. Follow it before the subscription starts, or the
     // subscription could miss messages after the head.
     subscribed.followElsewhere();
-    var subscription = new Subscription(subscribed, firstId, whom, outbound, context);
+    // The first id is not enough for a time that has not come yet.
+    long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
+    var subscription = new Subscription(subscribed, firstId, fromMillis, whom, outbound, context);
     subscribed.add(subscription, outbound.executor());
     // Read after the subscription was added: either endAll sees it there, or this sees the end.
     BrokerException refusal = ended;

@@ -5,6 +5,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRun;
 
@@ -55,6 +56,8 @@ public final class Subscription {
   private volatile long behindSinceMillis;
 
   // Only touched on the executor.
+  // Messages published before this log time are skipped; 0 once a later one was seen.
+  private long fromMillis;
   private long lastSeenId;
   private int readBytes;
   private boolean reading;
@@ -64,11 +67,13 @@ public final class Subscription {
   Subscription(
       SubscribedSubject subject,
       long firstId,
+      long fromMillis,
       For whom,
       Outbound outbound,
       DeliveryContext context) {
     this.subject = subject;
     this.nextId = firstId;
+    this.fromMillis = fromMillis;
     this.whom = whom;
     this.progressDue = whom != For.CLIENT;
     this.outbound = outbound;
@@ -317,9 +322,15 @@ public final class Subscription {
       return seen >= RUN_MESSAGES || bytes >= RUN_BYTES;
     }
 
-    /** Sends a message, or skips it if it has expired; returns false if there is no room for it. */
+    /**
+     * Sends a message, or skips it if it is too early or has expired; returns false if there is no
+     * room for it.
+     */
     boolean take(StoredMessage message) {
-      if (!message.isExpiredAt(nowMillis)) {
+      if (fromMillis != 0 && MessageFrame.publishedAtMillis(message.frame()) >= fromMillis) {
+        fromMillis = 0; // log time never decreases
+      }
+      if (fromMillis == 0 && !message.isExpiredAt(nowMillis)) {
         if (!outbound.hasRoomFor(message)) {
           stalled = true;
           return false;

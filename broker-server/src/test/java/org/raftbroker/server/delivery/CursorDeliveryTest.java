@@ -141,11 +141,13 @@ final class CursorDeliveryTest {
         ReceivingClient.fast(loop)
             .subscribe(delivery, ORDERS, new Start.FromTime(nowMillis.get() + 1));
     publish(ORDERS, 1);
+    nowMillis.addAndGet(1);
+    publish(ORDERS, 1);
 
-    client.awaitReceived(3);
+    client.awaitReceived(4);
     later.awaitReceived(1);
-    assertThat(client.ids()).containsExactly(3, 4, 5);
-    assertThat(later.ids()).containsExactly(5);
+    assertThat(client.ids()).containsExactly(3, 4, 5, 6);
+    assertThat(later.ids()).as("from a time that had not come yet").containsExactly(6);
   }
 
   @Test
