@@ -64,7 +64,8 @@ final class ControlPlane implements AutoCloseable {
         new MapWatcher(
             map,
             () -> keeper.isInTouch() ? keeper.reader().clusterMap() : VersionedMap.NONE,
-            peers);
+            peers::peers,
+            peers::awaitMap);
     placement =
         new PlacementDriver(
             config.placement(), editor, keeper::leads, ratis::settledVoters, membership);

@@ -6,14 +6,15 @@ import io.grpc.Status.Code;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.raft.placement.ClusterMapCodec;
-import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.VersionedMap;
 import org.slf4j.Logger;
@@ -33,7 +34,8 @@ public final class MapWatcher implements AutoCloseable {
 
   private final CurrentMap current;
   private final Supplier<VersionedMap> own;
-  private final PeerConnections peers;
+  private final Supplier<List<String>> peers;
+  private final BiFunction<String, Long, CompletableFuture<MapVersion>> ask;
   private final Thread thread = new Thread(this::run, "cluster-map");
   private volatile boolean closed;
 
@@ -46,8 +48,14 @@ public final class MapWatcher implements AutoCloseable {
    * @param own returns the map of this node's replica; {@link VersionedMap#NONE} if this node has
    *     no replica or its replica has no leader. Its vote may have been removed, and then it
    *     receives no more updates
+   * @param ask asks a member for a map after a version; must complete within a few seconds
    */
-  public MapWatcher(CurrentMap current, Supplier<VersionedMap> own, PeerConnections peers) {
+  public MapWatcher(
+      CurrentMap current,
+      Supplier<VersionedMap> own,
+      Supplier<List<String>> peers,
+      BiFunction<String, Long, CompletableFuture<MapVersion>> ask) {
+    this.ask = ask;
     this.current = current;
     this.own = own;
     this.peers = peers;
@@ -102,22 +110,39 @@ public final class MapWatcher implements AutoCloseable {
   private void askAnother() throws InterruptedException {
     for (String peer : inOrder()) {
       try {
-        MapVersion answer =
-            peers
-                .awaitMap(peer, current.get().version())
-                .get(2 * PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
+        MapVersion answer = awaitUnlessHere(ask.apply(peer, current.get().version()));
+        if (answer == null) {
+          return;
+        }
         if (answer.hasMap()) {
           current.offer(answer.getVersion(), ClusterMapCodec.fromProto(answer.getMap()));
         }
         if (answer.getVersion() > 0) {
           return; // it knows the map, even if it has no newer one
         }
-      } catch (ExecutionException | TimeoutException e) {
+      } catch (ExecutionException e) {
         log.atDebug().setCause(e).addKeyValue("peer", peer).log("no answer; asking the next");
         warnIfRefused(peer, e.getCause());
       }
       if (closed) {
         return;
+      }
+    }
+  }
+
+  /**
+   * Returns a peer's answer; null as soon as this node's replica has the map again. After an
+   * election, followers may be asking each other, and would both miss what their replicas apply.
+   */
+  private @Nullable MapVersion awaitUnlessHere(CompletableFuture<MapVersion> answer)
+      throws InterruptedException, ExecutionException {
+    while (true) {
+      try {
+        return answer.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException e) {
+        if (readHere()) {
+          return null;
+        }
       }
     }
   }
@@ -136,7 +161,7 @@ public final class MapWatcher implements AutoCloseable {
 
   /** Returns the other members in random order, those with a replica of the map's shard first. */
   private List<String> inOrder() {
-    List<String> others = new ArrayList<>(peers.peers());
+    List<String> others = new ArrayList<>(peers.get());
     Collections.shuffle(others);
     List<String> keepers = current.map().placement(CurrentMap.SHARD);
     others.sort((a, b) -> Boolean.compare(keepers.contains(b), keepers.contains(a)));

@@ -53,7 +53,7 @@ public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
             .map(
                 peer ->
                     peers
-                        .awaitMap(peer, version - 1)
+                        .awaitMapOnceConnected(peer, version - 1)
                         .thenAccept(
                             known -> {
                               if (known.getVersion() >= version) {

@@ -144,6 +144,18 @@ public final class PeerConnections implements Peers {
         AWAIT_MAP_TIMEOUT);
   }
 
+  /**
+   * Asks as {@link #awaitMap} does, but waits for a connection. The last attempt to connect may
+   * have failed long ago, while the member was starting.
+   */
+  public CompletableFuture<MapVersion> awaitMapOnceConnected(String memberId, long afterVersion) {
+    return ask(
+        memberId,
+        ClusterGrpc.getAwaitMapMethod(),
+        AwaitMapRequest.newBuilder().setAfterVersion(afterVersion).build(),
+        CallOptions.DEFAULT.withWaitForReady().withDeadlineAfter(AWAIT_MAP_TIMEOUT));
+  }
+
   /** Reads a member's clock, in milliseconds since 1970. */
   public CompletableFuture<Long> readClock(String memberId) {
     return ask(

@@ -111,6 +111,15 @@ final class PeerConnectionsTest {
         .until(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))).size() == 1);
   }
 
+  /** A node that had been called before its start counted as not confirming a new key. */
+  @Test
+  void aFailureToConnectBeforeAPeerWasUpDoesNotFailTheQuestionForItsMap() throws Exception {
+    assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");
+    start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+
+    assertThat(get(here.peers.awaitMapOnceConnected("n2", 0))).isNotNull();
+  }
+
   @Test
   void brokenConnectionFailsWhatIsUnderWay() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT, this::hold);

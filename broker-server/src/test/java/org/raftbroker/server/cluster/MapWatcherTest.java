@@ -1,0 +1,40 @@
+package org.raftbroker.server.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.placement.ClusterMapCodec;
+import org.raftbroker.storage.VersionedMap;
+
+final class MapWatcherTest {
+  /**
+   * During an election, two followers asked each other for a newer map. For five seconds, neither
+   * read its own replica, so new keys did not work and revoked ones still did.
+   */
+  @Test
+  void aMapOfTheOwnReplicaDoesNotWaitForThePeerThatWasAsked() {
+    ClusterMap map = ClusterMap.of(3, 1, List.of());
+    CurrentMap current = new CurrentMap(map);
+    AtomicReference<VersionedMap> own = new AtomicReference<>(VersionedMap.NONE);
+
+    try (MapWatcher watcher =
+        new MapWatcher(
+            current,
+            own::get,
+            () -> List.of("n3"),
+            (peer, version) -> {
+              own.set(new VersionedMap(7, ClusterMapCodec.encode(map).asReadOnlyByteBuffer()));
+              return new CompletableFuture<>();
+            })) {
+      watcher.start();
+
+      assertThat(current.newerThan(0, Duration.ofSeconds(9).toMillis()).join().version())
+          .isEqualTo(7);
+    }
+  }
+}
