@@ -17,16 +17,6 @@ import org.raftbroker.storage.ArchiveState;
  *     more ids are given out
  */
 public record SharedArchive(Archive archive, long maxBacklogBytes) {
-  /**
-   * Most ids of a shard that may be given out and not archived yet. A cluster that starts from the
-   * archive after losing every disk skips {@link #SKIPPED_IDS} ids of each subject, so that no id
-   * is given out twice.
-   */
-  public static final long MAX_BACKLOG_IDS = 50_000_000;
-
-  /** Twice the limit: publishes that are in progress when it is reached still get ids. */
-  public static final long SKIPPED_IDS = 2 * MAX_BACKLOG_IDS;
-
   /** Returns why the shard may change nothing yet; null if it may. */
   @Nullable BrokerException notOpen(int shard, ArchiveState state) {
     return state.open()
@@ -41,7 +31,7 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
 
   /** Returns why the shard may give out no more ids now; null if it may. */
   @Nullable BrokerException full(int shard, ArchiveState state) {
-    boolean full = state.backlogBytes() >= maxBacklogBytes || state.backlogIds() >= MAX_BACKLOG_IDS;
+    boolean full = state.backlogBytes() >= maxBacklogBytes || state.hasTooManyIds();
     return !full
         ? null
         : new BrokerException(
@@ -54,7 +44,7 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
                 state.backlogMessages(),
                 state.backlogBytes(),
                 maxBacklogBytes,
-                MAX_BACKLOG_IDS));
+                ArchiveState.MAX_BACKLOG_IDS));
   }
 
   /** Returns the read, with errors for the client in place of failures of the archive. */

@@ -20,9 +20,34 @@ public record ArchiveState(
 
   public static final ArchiveState NONE = new ArchiveState(Incarnation.NONE, false);
 
+  /**
+   * Most ids of a shard that may be given out and not archived yet. Every replica must refuse the
+   * same reservations, so this must not differ.
+   */
+  public static final long MAX_BACKLOG_IDS = 50_000_000;
+
+  /**
+   * How many ids of each subject a recovery from the archive skips, so that no id is given twice.
+   * Twice the limit: publishes that are in progress when it is reached still get ids.
+   */
+  public static final long SKIPPED_IDS = 2 * MAX_BACKLOG_IDS;
+
   /** Begins an incarnation, with nothing in the backlog. */
   public ArchiveState(Incarnation incarnation, boolean open) {
     this(incarnation, open, -1, 0, 0, 0);
+  }
+
+  /**
+   * Returns the id above which a new subject begins; 0 until the first recovery. An earlier
+   * incarnation may have had the subject without ever archiving it, so each recovery raises the
+   * floor as far as the head of a subject that the catalog knows.
+   */
+  public long idFloor() {
+    return Math.max(0, incarnation.number() - 1) * SKIPPED_IDS;
+  }
+
+  public boolean hasTooManyIds() {
+    return backlogIds >= MAX_BACKLOG_IDS;
   }
 
   public ArchiveState with(BacklogRun added) {

@@ -54,6 +54,19 @@ public record SubjectState(
         number, createdAtMillis, Head.NONE, Stored.NOTHING, Archived.NOTHING, Kept.ALL);
   }
 
+  /** Returns this new subject as if its ids up to a floor had been given and removed long ago. */
+  public SubjectState above(long idFloor) {
+    return idFloor == 0
+        ? this
+        : new SubjectState(
+            number,
+            createdAtMillis,
+            new Head(idFloor, 0, 0, 0),
+            stored,
+            new Archived(idFloor, 0, 0),
+            new Kept(idFloor + 1, 0, idFloor, 0));
+  }
+
   /**
    * Returns a subject as the archive knows it, with nothing in the store.
    *

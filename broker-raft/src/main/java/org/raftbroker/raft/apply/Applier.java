@@ -273,7 +273,8 @@ public final class Applier {
     if (message.expectedLastId() != NewMessage.ANY_HEAD) {
       SubjectState known = known(subject);
       long head = known == null ? 0 : known.lastId();
-      if (head != message.expectedLastId()) {
+      boolean isFirst = message.expectedLastId() == 0 && head == backlog.state().idFloor();
+      if (head != message.expectedLastId() && !isFirst) {
         return Outcome.unexpected(head);
       }
     }
@@ -299,6 +300,10 @@ public final class Applier {
   }
 
   private Outcome reserve(ReserveIds reserve) {
+    // Nodes check this, too. But a hundred reservations in progress exceed what a recovery skips.
+    if (backlog.state().hasTooManyIds()) {
+      return NOT_DONE;
+    }
     Subject subject = reserve.subject();
     SubjectState state = subject(subject).createdAt(nowMillis);
     // A run that touches the previous one is merged with it, so that a subject that only reserves
@@ -503,7 +508,9 @@ public final class Applier {
 
   private SubjectState subject(Subject subject) {
     SubjectState state = known(subject);
-    return state == null ? SubjectState.first(++lastSubjectNumber, nowMillis) : state;
+    return state == null
+        ? SubjectState.first(++lastSubjectNumber, nowMillis).above(backlog.state().idFloor())
+        : state;
   }
 
   private @Nullable SubjectState known(Subject subject) {

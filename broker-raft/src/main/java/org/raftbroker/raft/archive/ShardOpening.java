@@ -8,11 +8,11 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
@@ -33,7 +33,8 @@ import org.slf4j.LoggerFactory;
  *   <li>The catalog begins the incarnation. In the same transaction, it skips as many ids of every
  *       subject as can have been given out without being archived.
  *   <li>The log adopts the subjects of the catalog.
- *   <li>The log is opened.
+ *   <li>The log is opened. Subjects that the catalog lacks begin above {@link
+ *       ArchiveState#idFloor}.
  * </ol>
  *
  * @param recover whether to start from the archive if it knows the shard
@@ -63,7 +64,7 @@ record ShardOpening(ReplicatedShard shard, Catalog catalog, boolean recover) {
                 shard.number()));
       }
     }
-    catalog.open(shard.number(), incarnation, known.isEmpty() ? 0 : SharedArchive.SKIPPED_IDS);
+    catalog.open(shard.number(), incarnation, known.isEmpty() ? 0 : ArchiveState.SKIPPED_IDS);
     long subjects = adopt(incarnation);
     Proposals.propose(shard, new OpenArchive(incarnation.number()));
     if (incarnation.number() > 1) {
@@ -151,7 +152,7 @@ record ShardOpening(ReplicatedShard shard, Catalog catalog, boolean recover) {
     log.atWarn()
         .addKeyValue("shard", shard.number())
         .addKeyValue("subjects", subjects)
-        .addKeyValue("skippedIds", SharedArchive.SKIPPED_IDS)
+        .addKeyValue("skippedIds", ArchiveState.SKIPPED_IDS)
         .addKeyValue(
             "lastArchivedAt",
             before

@@ -87,7 +87,10 @@ public sealed interface Command {
     }
   }
 
-  /** Takes the next {@code count} ids of a subject without messages. Returns the last one. */
+  /**
+   * Takes the next {@code count} ids of a subject without messages. Returns the last one; 0 if too
+   * many ids are not archived.
+   */
   record ReserveIds(Subject subject, int count) implements SubjectCommand {
     public ReserveIds {
       if (count < 1) {

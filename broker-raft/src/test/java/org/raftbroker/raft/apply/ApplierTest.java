@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -639,6 +640,45 @@ final class ApplierTest {
     assertThat(store.reader().firstId(ORDERS)).isEqualTo(21);
     apply(20, append(message(ORDERS, "c")));
     assertThat(store.reader().firstId(ORDERS)).isEqualTo(1_022);
+  }
+
+  /** A subject that was created after the last step of the archiver began at 1 again. */
+  @Test
+  void afterRecoveriesANewSubjectBeginsAboveAllIdsThatItMayHaveHad() {
+    long floor = 2 * ArchiveState.SKIPPED_IDS;
+    apply(1, new AdoptSubjects(new Incarnation(3, 7), List.of()));
+    apply(2, new OpenArchive(3));
+
+    assertThat(apply(3, append(message(ORDERS, "a")))).isEqualTo(ids(floor + 1));
+    assertThat(apply(4, new ReserveIds(INVOICES, 2))).isEqualTo(ids(floor + 2));
+
+    assertThat(store.reader().subject(ORDERS))
+        .extracting(
+            SubjectState::firstId, state -> state.kept().messages(), SubjectState::isRemovalDue)
+        .containsExactly(floor + 1, 1L, false);
+    assertThat(store.reader().archive().backlogIds()).isEqualTo(3);
+  }
+
+  @Test
+  void aboveTheFloorAnExpectedLastIdOfZeroStillMeansTheFirstMessage() {
+    long first = ArchiveState.SKIPPED_IDS + 1;
+    apply(1, new OpenArchive(2));
+    apply(2, new CreateSubject(ORDERS, new SettingsChange(null, null, null, null, null)));
+    NewMessage message = new NewMessage(ORDERS, ByteString.EMPTY, 0, Map.of(), null, 0, 0);
+
+    assertThat(apply(3, append(message, message))).isEqualTo(ids(first, Outcome.unexpected(first)));
+  }
+
+  /** Only nodes checked the limit, so reservations in progress could pass it many times over. */
+  @Test
+  void reservationsNeverGetMoreIdsThanARecoverySkips() {
+    apply(1, new OpenArchive(1));
+
+    Outcome outcome =
+        apply(2, new CommandBatch(Collections.nCopies(200, new ReserveIds(ORDERS, 1_000_000))));
+
+    assertThat(outcome.id(199)).isZero();
+    assertThat(store.reader().head(ORDERS)).isEqualTo(ArchiveState.MAX_BACKLOG_IDS);
   }
 
   @Test

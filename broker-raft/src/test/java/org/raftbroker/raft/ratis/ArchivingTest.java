@@ -46,6 +46,7 @@ import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Changes.ReservedRun;
 import org.raftbroker.storage.Incarnation;
@@ -350,9 +351,13 @@ final class ArchivingTest {
 
   @Test
   void aClusterThatLostEveryDiskStartsFromTheArchive() throws Exception {
+    Subject late = new Subject(orders + ".late");
+    Subject later = new Subject(orders + ".later");
     try (ThreeReplicas cluster = start("lost", false)) {
       publish(cluster.node("n1"), orders, 1, 100);
       awaitAllArchived(cluster);
+      stopArchivers();
+      assertThat(cluster.node("n1").publish(late, "lost").id(0)).isEqualTo(1);
     } finally {
       stopArchivers();
     }
@@ -377,10 +382,25 @@ final class ArchivingTest {
         assertThat(node.body(orders, 100)).isEqualTo("m100");
       }
       long next = cluster.node("n2").publish(orders, "again").id(0);
-      assertThat(next).isEqualTo(101 + SharedArchive.SKIPPED_IDS);
+      assertThat(next).isEqualTo(101 + ArchiveState.SKIPPED_IDS);
       assertThat(cluster.node("n3").body(orders, next)).isEqualTo("again");
+      assertThat(cluster.node("n1").publish(late, "kept").id(0))
+          .isEqualTo(1 + ArchiveState.SKIPPED_IDS);
       awaitAllArchived(cluster);
       assertThat(archivedSubject(orders).messages()).isEqualTo(101);
+      stopArchivers();
+      assertThat(cluster.node("n1").publish(later, "lost").id(0))
+          .isEqualTo(1 + ArchiveState.SKIPPED_IDS);
+    } finally {
+      stopArchivers();
+    }
+
+    try (ThreeReplicas cluster = start("recovered-again", true)) {
+      awaitOpen(cluster);
+      ThreeReplicas.Node node = cluster.node("n1");
+      assertThat(node.body(late, 1 + ArchiveState.SKIPPED_IDS)).isEqualTo("kept");
+      assertThat(node.publish(late, "next").id(0)).isEqualTo(2 + 2 * ArchiveState.SKIPPED_IDS);
+      assertThat(node.publish(later, "next").id(0)).isEqualTo(1 + 2 * ArchiveState.SKIPPED_IDS);
     } finally {
       stopArchivers();
     }
