@@ -295,7 +295,7 @@ final class LocalReplica implements ShardQueries {
 
   @Override
   public CompletableFuture<SubjectSettings> readSettings(Subject subject) {
-    return now(() -> reader.settings(subject));
+    return onDisk(() -> reader.settings(subject));
   }
 
   @Override

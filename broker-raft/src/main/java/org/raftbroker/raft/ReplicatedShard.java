@@ -35,7 +35,7 @@ public final class ReplicatedShard implements Shard {
   /** Refuses nothing until another replica has reported its state; the leader does. */
   private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
 
-  /** Most subjects whose settings are remembered while this node has no replica that serves. */
+  /** Most subjects whose settings are remembered if no replica on this node has them in memory. */
   private static final int MAX_SETTINGS = 10_000;
 
   private final int number;
@@ -94,11 +94,7 @@ public final class ReplicatedShard implements Shard {
     this.groupCommit = new GroupCommit(number, shared, leaders, entries);
     this.local = new LocalReplica(number, log, reader, shared);
     this.others = new OtherReplicas(number, shared);
-    this.settings =
-        new RecentAnswers<>(
-            MAX_SETTINGS,
-            SubjectSettings.DEFAULT,
-            subject -> others.ask(reads -> reads.readSettings(subject)));
+    this.settings = new RecentAnswers<>(MAX_SETTINGS, SubjectSettings.DEFAULT, this::readSettings);
     this.archiveState =
         new RecentAnswers<>(1, UNKNOWN, shard -> others.ask(ShardQueries::readArchiveState));
   }
@@ -283,14 +279,16 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
-  public SubjectSettings settings(Subject subject) {
+  public int maxBodyBytes(Subject subject) {
     if (!replica.serves()) {
-      return others.exist() ? settings.get(subject) : SubjectSettings.DEFAULT;
+      return others.exist() ? settings.get(subject).maxBodyBytes() : 0;
     }
     try {
-      return reader.settings(subject);
+      return reader
+          .maxBodyBytesInMemory(subject)
+          .orElseGet(() -> settings.get(subject).maxBodyBytes());
     } catch (StoreException e) {
-      return SubjectSettings.DEFAULT; // it has just stopped serving
+      return 0; // it has just stopped serving
     }
   }
 

@@ -8,13 +8,13 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
-import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.MessageRun;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.StoreException;
@@ -50,7 +50,18 @@ public interface Shard extends ShardQueries {
   // The following methods submit a command; its class says what they return.
 
   default CompletableFuture<Long> reserve(Subject subject, int count) {
-    return submit(new ReserveIds(subject, count));
+    return submit(new ReserveIds(subject, count))
+        .thenApply(
+            lastId -> {
+              if (lastId == 0) {
+                throw new BrokerException(
+                    Reason.BACKLOG_FULL,
+                    String.format(
+                        "shard %s has %s ids that are not archived, which is the limit; retry later",
+                        number(), ArchiveState.MAX_BACKLOG_IDS));
+              }
+              return lastId;
+            });
   }
 
   default CompletableFuture<Long> create(Subject subject, SettingsChange settings) {
@@ -83,11 +94,11 @@ public interface Shard extends ShardQueries {
   CompletableFuture<MessageRun> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
   /**
-   * Returns a subject's settings, as far as this node knows them. Without a replica that serves, it
-   * asks another node in the background: the first call for a subject returns the defaults, later
-   * ones what was true about a second ago. Never touches the disk.
+   * Returns a subject's largest body in bytes, or 0 for none, as far as this node knows it. Without
+   * a replica that has it in memory, it asks in the background: the first call for a subject
+   * returns 0, later ones what was true about a second ago. Never touches the disk.
    */
-  SubjectSettings settings(Subject subject);
+  int maxBodyBytes(Subject subject);
 
   /** Returns whether this node has a replica that may be read. */
   boolean servesHere();

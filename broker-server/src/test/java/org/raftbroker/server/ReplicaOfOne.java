@@ -121,7 +121,7 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
 
   @Override
   public CompletableFuture<SubjectSettings> readSettings(Subject subject) {
-    return CompletableFuture.completedFuture(settings(subject));
+    return CompletableFuture.completedFuture(reader().settings(subject));
   }
 
   @Override
@@ -130,8 +130,8 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
   }
 
   @Override
-  public SubjectSettings settings(Subject subject) {
-    return reader().settings(subject);
+  public int maxBodyBytes(Subject subject) {
+    return reader().settings(subject).maxBodyBytes();
   }
 
   @Override

@@ -3,10 +3,10 @@ package org.raftbroker.group;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import java.io.IOException;
-import java.util.Collections;
-import java.util.Map;
-import java.util.NavigableMap;
-import java.util.TreeMap;
+import java.util.Arrays;
+import java.util.function.LongConsumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It records the exceptions, not the acknowledgements above a floor. So a failing message of an
  * unordered group takes one place, however many messages overtake it.
+ *
+ * <p>An open id takes 24 bytes of heap and about 4 on disk. The reasons of failures can be a
+ * hundred times larger, so they have rows of their own.
  *
  * <p>Belongs to the thread that has read it. Every replica and the leader's dispatcher apply the
  * same steps to their own copies.
@@ -27,18 +30,17 @@ public final class Cursor {
    */
   public static final int MAX_OPEN = 1024;
 
+  private static final int MAX_NUMBER_BYTES = 10;
+
   /**
    * The history of a message that is not settled.
    *
    * @param failures attempts that have counted
    * @param dueMillis no attempt begins earlier; since the Unix epoch
-   * @param reason why the last of them failed
    */
-  public record Open(int failures, long dueMillis, String reason) {
-    static final Open UNTRIED = new Open(0, 0, "");
-  }
+  public record Open(long id, int failures, long dueMillis) {}
 
-  private final NavigableMap<Long, Open> open = new TreeMap<>();
+  private final OpenIds open = new OpenIds();
   private long passedId;
   // The dead letter that has stopped the subject; 0 if none has.
   private long stoppedId;
@@ -60,26 +62,40 @@ public final class Cursor {
     return passedId;
   }
 
-  /** Returns the unsettled ids up to {@link #passedId}, as a view. */
-  public NavigableMap<Long, Open> open() {
-    return Collections.unmodifiableNavigableMap(open);
+  /** Returns the unsettled ids from one id up to {@link #passedId}, in rising order. */
+  public Stream<Open> open(long fromId) {
+    return IntStream.range(open.indexFrom(fromId), open.size()).mapToObj(this::openAt);
+  }
+
+  private Open openAt(int index) {
+    return new Open(open.id(index), open.failures(index), open.dueMillis(index));
+  }
+
+  /** Returns the heap that its open ids take, in bytes. */
+  public int openBytes() {
+    return open.heapBytes();
   }
 
   /** Returns the lowest id that is not settled. */
   public long firstId() {
-    return open.isEmpty() ? passedId + 1 : open.firstKey();
+    return open.size() == 0 ? passedId + 1 : open.id(0);
   }
 
   /** Returns the history of an id; null if it is settled. */
   public @Nullable Open unsettled(long id) {
-    return id > passedId ? Open.UNTRIED : open.get(id);
+    if (id > passedId) {
+      return new Open(id, 0, 0);
+    }
+    int index = open.indexFrom(id);
+    return index < open.size() && open.id(index) == id ? openAt(index) : null;
   }
 
   /** Returns how many ids of a range are not settled. */
   public long unsettled(long fromId, long toId) {
     return fromId > toId
         ? 0
-        : open.subMap(fromId, true, toId, true).size()
+        : open.indexFrom(Math.min(toId, passedId) + 1)
+            - open.indexFrom(fromId)
             + Math.max(0, toId - Math.max(passedId, fromId - 1));
   }
 
@@ -90,6 +106,15 @@ public final class Cursor {
 
   /** Applies a step and returns true, or refuses it and changes nothing. */
   public boolean apply(Group group, Step step) {
+    return apply(group, step, id -> {});
+  }
+
+  /**
+   * Applies a step and returns true, or refuses it and changes nothing.
+   *
+   * @param forgiven receives each id whose failures the step forgets or replaces
+   */
+  public boolean apply(Group group, Step step, LongConsumer forgiven) {
     long id = step.id();
     Open before = unsettled(id);
     boolean isNext = before != null && id <= reach(group) && !isStopped();
@@ -103,24 +128,24 @@ public final class Cursor {
         };
     if (allowed) {
       started = true;
-      change(group, step, before == null ? Open.UNTRIED : before);
+      change(group, step, before == null ? 0 : before.failures, forgiven);
     }
     return allowed;
   }
 
-  private void change(Group group, Step step, Open before) {
+  private void change(Group group, Step step, int failures, LongConsumer forgiven) {
     long id = step.id();
     switch (step.kind()) {
-      case DONE -> settle(id, id);
-      case SKIP -> settle(id, step.until());
-      case RETRY -> reopen(id, new Open(step.attempt(), step.until(), step.reason()));
-      case RELEASE -> reopen(id, new Open(before.failures, step.until(), before.reason));
+      case DONE -> settle(id, id, forgiven);
+      case SKIP -> settle(id, step.until(), forgiven);
+      case RETRY -> reopen(id, step.attempt(), step.until(), forgiven);
+      case RELEASE -> reopen(id, failures, step.until(), kept -> {});
       case PARK -> {
-        settle(id, id);
+        settle(id, id, forgiven);
         stoppedId = group.settings().getStopWhenParked() ? id : 0;
       }
       case SEEK -> {
-        open.clear();
+        close(0, open.size(), forgiven);
         passedId = id - 1;
         stoppedId = 0;
       }
@@ -128,48 +153,46 @@ public final class Cursor {
     }
   }
 
-  private void settle(long fromId, long toId) {
+  private void settle(long fromId, long toId, LongConsumer forgiven) {
     for (long overtaken = passedId + 1; overtaken < fromId; overtaken++) {
-      open.put(overtaken, Open.UNTRIED);
-    }
-    if (!open.isEmpty()) {
-      open.subMap(fromId, true, toId, true).clear();
+      open.insert(open.size(), overtaken, 0, 0);
     }
     passedId = Math.max(passedId, toId);
-  }
-
-  private void reopen(long id, Open history) {
-    settle(id, id);
-    open.put(id, history);
-  }
-
-  /** Returns the value of its row: a few bytes unless ids are open. */
-  public byte[] encode() {
-    int size =
-        CodedOutputStream.computeInt64SizeNoTag(passedId)
-            + CodedOutputStream.computeInt64SizeNoTag(stoppedId);
-    for (Map.Entry<Long, Open> one : open.entrySet()) {
-      size +=
-          CodedOutputStream.computeInt64SizeNoTag(passedId - one.getKey())
-              + CodedOutputStream.computeInt32SizeNoTag(one.getValue().failures)
-              + CodedOutputStream.computeInt64SizeNoTag(one.getValue().dueMillis)
-              + CodedOutputStream.computeStringSizeNoTag(one.getValue().reason);
+    if (open.size() > 0) {
+      close(open.indexFrom(fromId), open.indexFrom(toId + 1), forgiven);
     }
-    byte[] row = new byte[size];
+  }
+
+  private void close(int fromIndex, int toIndex, LongConsumer forgiven) {
+    for (int i = fromIndex; i < toIndex; i++) {
+      if (open.failures(i) > 0) {
+        forgiven.accept(open.id(i));
+      }
+    }
+    open.remove(fromIndex, toIndex);
+  }
+
+  private void reopen(long id, int failures, long dueMillis, LongConsumer forgiven) {
+    settle(id, id, forgiven);
+    open.insert(open.indexFrom(id), id, failures, dueMillis);
+  }
+
+  /** Returns the value of its row. Ids and times are differences, because neighbours are close. */
+  public byte[] encode() {
+    byte[] row = new byte[MAX_NUMBER_BYTES * (2 + 3 * open.size())];
     CodedOutputStream out = CodedOutputStream.newInstance(row);
     try {
       out.writeInt64NoTag(passedId);
       out.writeInt64NoTag(stoppedId);
-      for (Map.Entry<Long, Open> one : open.entrySet()) {
-        out.writeInt64NoTag(passedId - one.getKey());
-        out.writeInt32NoTag(one.getValue().failures);
-        out.writeInt64NoTag(one.getValue().dueMillis);
-        out.writeStringNoTag(one.getValue().reason);
+      for (int i = 0; i < open.size(); i++) {
+        out.writeInt64NoTag(open.id(i) - (i == 0 ? 0 : open.id(i - 1)));
+        out.writeInt32NoTag(open.failures(i));
+        out.writeSInt64NoTag(open.dueMillis(i) - (i == 0 ? 0 : open.dueMillis(i - 1)));
       }
     } catch (IOException e) {
       throw new IllegalStateException("the size of a cursor was computed wrongly", e);
     }
-    return row;
+    return Arrays.copyOf(row, out.getTotalBytesWritten());
   }
 
   /** Returns the cursor of a row; without a row, one that is not started. */
@@ -183,10 +206,13 @@ public final class Cursor {
       cursor.started = true;
       cursor.passedId = in.readInt64();
       cursor.stoppedId = in.readInt64();
+      long id = 0;
+      long dueMillis = 0;
       while (!in.isAtEnd()) {
-        cursor.open.put(
-            cursor.passedId - in.readInt64(),
-            new Open(in.readInt32(), in.readInt64(), in.readString()));
+        id += in.readInt64();
+        int failures = in.readInt32();
+        dueMillis += in.readSInt64();
+        cursor.open.insert(cursor.open.size(), id, failures, dueMillis);
       }
     } catch (IOException e) {
       throw new IllegalStateException("a cursor cannot be decoded", e);

@@ -10,7 +10,8 @@ import org.raftbroker.proto.admin.DeadLetter;
  *
  * @param attempt the attempt that ends; the step is refused if the message is at another one
  * @param until for {@code RETRY} and {@code RELEASE}, the time of the next attempt, in milliseconds
- *     since the Unix epoch; for {@code SKIP}, the last id
+ *     since the Unix epoch; for {@code SKIP}, the last id; for {@code RESEND}, the bytes of the
+ *     dead letter
  * @param reason for {@code RETRY}, what went wrong
  * @param deadLetter for {@code PARK}, with the content, because the message may have left the store
  */
@@ -73,11 +74,17 @@ public record Step(
     return new Step(kind, subject, id, 0, 0, "", null);
   }
 
-  /** Returns an upper bound of its bytes in the log. */
+  /** Returns a {@code RESEND} that weighs as much as the letter that it publishes. */
+  public static Step resend(Subject subject, long id, int letterBytes) {
+    return new Step(Kind.RESEND, subject, id, 0, letterBytes, "", null);
+  }
+
+  /** Returns an upper bound of its bytes in the log, and of the message that it publishes. */
   public int weight() {
     int letter = deadLetter == null ? 0 : deadLetter.getSerializedSize();
     return 48
         + NewMessage.UTF8_BYTES_PER_CHAR * (subject.name().length() + reason.length())
-        + letter;
+        + letter
+        + (kind == Kind.RESEND ? (int) until : 0);
   }
 }

@@ -1,6 +1,7 @@
 package org.raftbroker.storage;
 
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
@@ -58,8 +59,10 @@ public interface ShardReader extends GroupView {
   /** Returns the subject's state; null if it never existed. A deleted subject still has a state. */
   @Nullable SubjectState subject(Subject subject);
 
-  /** Returns the subject's settings. Never touches the disk. */
   SubjectSettings settings(Subject subject);
+
+  /** Returns the subject's largest body, or 0 for none; empty if only the disk can tell. */
+  OptionalInt maxBodyBytesInMemory(Subject subject);
 
   /**
    * Returns subjects by name, in the order of their UTF-8 bytes, including deleted ones.
@@ -123,7 +126,8 @@ public interface ShardReader extends GroupView {
    * Returns the oldest part of the backlog, in log order and in whole entries.
    *
    * @param afterIndex returns only later log entries; -1: from the first one on
-   * @param maxMessages stop after the entry with which it reaches this many messages
+   * @param maxMessages stop after the entry with which it reaches this many messages; a run without
+   *     messages counts as one
    * @param maxBytes stop after the entry with which the messages' frames reach this many bytes
    */
   List<BacklogRun> backlog(long afterIndex, long maxMessages, long maxBytes);
@@ -133,6 +137,9 @@ public interface ShardReader extends GroupView {
 
   /** Returns groups by name, after {@code afterName}. */
   List<Group> groups(String afterName, int limit);
+
+  /** Returns why the last attempt of an unsettled message failed; empty if no reason is known. */
+  String lastFailure(Group group, Subject subject, long id);
 
   /** Returns dead letters without bodies and headers, by subject and id, after the given ones. */
   List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);

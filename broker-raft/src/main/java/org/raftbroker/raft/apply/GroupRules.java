@@ -12,12 +12,14 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.GroupChanges.DeadLetterKey;
+import org.raftbroker.storage.GroupChanges.ReasonKey;
 import org.raftbroker.storage.GroupView;
 
 /**
@@ -31,6 +33,7 @@ final class GroupRules {
 
   private final Map<String, Optional<Group>> groups = new LinkedHashMap<>();
   private final Map<CursorKey, Cursor> cursors = new LinkedHashMap<>();
+  private final Map<ReasonKey, Optional<String>> reasons = new LinkedHashMap<>();
   private final Map<DeadLetterKey, Optional<DeadLetter>> deadLetters = new LinkedHashMap<>();
   private final List<Long> endedEpochs = new ArrayList<>();
   private final List<Long> endedGroups = new ArrayList<>();
@@ -45,7 +48,7 @@ final class GroupRules {
   }
 
   GroupChanges changes() {
-    return new GroupChanges(groups, cursors, deadLetters, endedEpochs, endedGroups);
+    return new GroupChanges(groups, cursors, reasons, deadLetters, endedEpochs, endedGroups);
   }
 
   boolean replace(ReplaceGroup replace) {
@@ -101,14 +104,21 @@ final class GroupRules {
           : publish.applyAsLong(
               new NewMessage(step.subject(), letter.getBody(), 0, letter.getHeadersMap(), null));
     }
-    if (!cursor.apply(group, step)) {
+    if (!cursor.apply(group, step, id -> replaceReason(group, step.subject(), id, null))) {
       return 0;
+    }
+    if (step.kind() == Step.Kind.RETRY && !step.reason().isEmpty()) {
+      replaceReason(group, step.subject(), step.id(), step.reason());
     }
     DeadLetter letter = step.deadLetter();
     if (letter != null) {
       replaceDeadLetter(group, step, letter.toBuilder().setParkedAtMillis(nowMillis).build());
     }
     return 1;
+  }
+
+  private void replaceReason(Group group, Subject subject, long id, @Nullable String after) {
+    reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(after));
   }
 
   /** Returns the letter that was there. After a seek, a message can be parked a second time. */

@@ -48,9 +48,12 @@ public final class Archiver implements AutoCloseable {
       LongSupplier clockMillis,
       ArchiveObserver observer) {
     this.intervalMillis = config.interval().toMillis();
+    // An eighth of the heap for the node.
+    long maxUnsettledBytes = Runtime.getRuntime().maxMemory() / 8 / Math.max(1, shards.size());
     for (ReplicatedShard shard : shards) {
       ShardArchiver archiver =
-          new ShardArchiver(shard, archive, catalog, config, recover, clockMillis, observer);
+          new ShardArchiver(
+              shard, archive, catalog, config, maxUnsettledBytes, recover, clockMillis, observer);
       threads.add(new ShardThread(shard.number(), archiver, observer));
     }
   }

@@ -54,8 +54,8 @@ final class ShardArchiver {
     MORE
   }
 
-  /** Most steps written but not settled; limits memory while the catalog does not answer. */
-  private static final int MAX_UNSETTLED_STEPS = 200;
+  /** Heap of a run and its last message in an unsettled step, without the subject's name. */
+  private static final int RUN_BYTES = 250;
 
   /** Most subjects from which one step removes messages. */
   private static final int MAX_REMOVALS = 16;
@@ -69,6 +69,7 @@ final class ShardArchiver {
   private final Catalog catalog;
   private final ShardOpening opening;
   private final ArchiveConfig config;
+  private final long maxUnsettledBytes;
   private final LongSupplier clockMillis;
   private final ArchiveObserver observer;
 
@@ -90,14 +91,20 @@ final class ShardArchiver {
       Map<Subject, LastMessage> lastMessages,
       int messages,
       long bytes,
+      long heapBytes,
       long startNanos,
       Receipt receipt) {}
 
+  /**
+   * @param maxUnsettledBytes heap for steps that wait until the archive has fsynced them; the last
+   *     one may exceed it
+   */
   ShardArchiver(
       ReplicatedShard shard,
       Archive archive,
       Catalog catalog,
       ArchiveConfig config,
+      long maxUnsettledBytes,
       boolean recover,
       LongSupplier clockMillis,
       ArchiveObserver observer) {
@@ -107,6 +114,7 @@ final class ShardArchiver {
     this.catalog = catalog;
     this.opening = new ShardOpening(shard, catalog, recover);
     this.config = config;
+    this.maxUnsettledBytes = maxUnsettledBytes;
     this.clockMillis = clockMillis;
     this.observer = observer;
   }
@@ -130,7 +138,7 @@ final class ShardArchiver {
   /** Writes the next part of the backlog to the archive. */
   private Result write(long archivedIndex) throws InterruptedException {
     Written last = written.peekLast();
-    if (written.size() >= MAX_UNSETTLED_STEPS) {
+    if (written.stream().mapToLong(Written::heapBytes).sum() >= maxUnsettledBytes) {
       return Result.IDLE;
     }
     long afterIndex = last == null ? archivedIndex : last.upToIndex;
@@ -162,9 +170,12 @@ final class ShardArchiver {
             lastMessages,
             messages.size(),
             bytes,
+            joined.stream().mapToLong(run -> RUN_BYTES + run.subject().name().length()).sum(),
             startNanos,
             receipt));
-    boolean full = messages.size() >= config.maxStepMessages() || bytes >= config.maxStepBytes();
+    boolean full =
+        Math.max(messages.size(), runs.size()) >= config.maxStepMessages()
+            || bytes >= config.maxStepBytes();
     return full ? Result.MORE : Result.CAUGHT_UP;
   }
 

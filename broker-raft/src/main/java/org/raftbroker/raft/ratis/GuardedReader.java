@@ -2,6 +2,7 @@ package org.raftbroker.raft.ratis;
 
 import java.util.Collections;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -100,6 +101,11 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
+  public OptionalInt maxBodyBytesInMemory(Subject subject) {
+    return read(reader -> reader.maxBodyBytesInMemory(subject));
+  }
+
+  @Override
   public SubjectSettings settings(Subject subject) {
     return read(reader -> reader.settings(subject));
   }
@@ -142,6 +148,11 @@ final class GuardedReader implements ShardReader {
   @Override
   public Cursor cursor(Group group, Subject subject) {
     return read(reader -> reader.cursor(group, subject));
+  }
+
+  @Override
+  public String lastFailure(Group group, Subject subject, long id) {
+    return read(reader -> reader.lastFailure(group, subject, id));
   }
 
   @Override

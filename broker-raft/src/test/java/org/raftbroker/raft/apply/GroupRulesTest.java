@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -148,15 +149,23 @@ final class GroupRulesTest {
       long end = expected.settled.length() + 1_100L;
       assertThat(cursor.isStopped()).isEqualTo(expected.stoppedBy != 0);
       assertThat(cursor.unsettled(1, end)).isEqualTo(end - expected.settled.cardinality());
-      assertThat(cursor.open()).hasSizeLessThanOrEqualTo(model.ordered ? 1 : Cursor.MAX_OPEN);
+      assertThat(cursor.open(1)).hasSizeLessThanOrEqualTo(model.ordered ? 1 : Cursor.MAX_OPEN);
       for (long id = 1; id <= end; id++) {
         Cursor.Open open =
             expected.settled.get((int) id)
                 ? null
                 : new Cursor.Open(
+                    id,
                     expected.failures.getOrDefault(id, 0),
-                    expected.dueMillis.getOrDefault(id, 0L),
-                    expected.reasons.getOrDefault(id, ""));
+                    expected.dueMillis.getOrDefault(id, 0L));
+        if (id <= expected.settled.length() + 8 || expected.reasons.containsKey(id)) {
+          String reason = open == null ? "" : expected.reasons.getOrDefault(id, "");
+          if (!store().reader().lastFailure(group, subject, id).equals(reason)) {
+            assertThat(store().reader().lastFailure(group, subject, id))
+                .as("%s#%s", subject, id)
+                .isEqualTo(reason);
+          }
+        }
         if (!Objects.equals(cursor.unsettled(id), open)) {
           assertThat(cursor.unsettled(id)).as("%s#%s", subject, id).isEqualTo(open);
         }
@@ -185,6 +194,30 @@ final class GroupRulesTest {
                 new ReplaceGroup("g", rival.revision(), null)))
         .containsExactly(ids(1), ids(0), ids(1), ids(0));
     assertThat(store().reader().groups("", 9)).containsExactly(first);
+  }
+
+  /**
+   * A cursor had all reasons, so each step read and wrote up to 270 KB, and nodes ran out of heap.
+   */
+  @Test
+  void aCursorStaysSmallHoweverLongTheReasonsOfItsFailuresAre() {
+    Group group = group(GroupSettings.newBuilder().setUnordered(true));
+    String reason = "x".repeat(256);
+    List<Step> failures =
+        LongStream.rangeClosed(1, Cursor.MAX_OPEN)
+            .mapToObj(id -> Step.retry(ORDERS, id, 1, 1_800_000_000_000L + 100 * id, reason))
+            .toList();
+
+    apply(new ReplaceGroup("g", 0, group), new AdvanceGroup("g", group.epoch(), failures));
+
+    Cursor cursor = store().reader().cursor(group, ORDERS);
+    assertThat(cursor.encode().length).isLessThan(5_000);
+    assertThat(cursor.openBytes()).isLessThan(25_000);
+    assertThat(store().reader().lastFailure(group, ORDERS, Cursor.MAX_OPEN)).isEqualTo(reason);
+
+    apply(new ReplaceGroup("g", group.revision(), group.soughtTo(0, ++identity)));
+
+    assertThat(store().reader().lastFailure(group, ORDERS, Cursor.MAX_OPEN)).isEmpty();
   }
 
   @Test

@@ -4,7 +4,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +12,7 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.TreeSet;
 import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -27,6 +27,10 @@ import org.raftbroker.storage.ShardReader;
  * <p>It holds a limited number of lanes, because the store can always tell the rest. For a lane
  * without room, it sweeps that range of names again later. A sweep pauses while the agenda is full,
  * and a lane whose turn is over then makes room. So a million subjects take turns, too.
+ *
+ * <p>A lane with many unsettled ids is a hundred times larger than others, so these extra bytes
+ * have their own limit. Only lanes in memory have steps, so it also limits the cursors of a log
+ * entry.
  */
 final class Agenda {
   /** Subjects that one step of a sweep reads, at most: about a millisecond. */
@@ -38,6 +42,7 @@ final class Agenda {
   private final Group group;
   private final ShardReader reader;
   private final IntSupplier limit;
+  private final LongSupplier maxExtraBytes;
 
   private final Map<Subject, Lane> lanes = new HashMap<>();
   private final Map<String, Share> shares = new HashMap<>();
@@ -50,6 +55,8 @@ final class Agenda {
               .thenComparing(lane -> lane.subject));
   private final Map<String, Sweep> sweeps = new LinkedHashMap<>();
   private int queued;
+  private long extraBytes;
+  private long waitingExtraBytes;
 
   // When the first of the waiting lanes without room is due.
   private long sweepMillis = Long.MAX_VALUE;
@@ -66,8 +73,11 @@ final class Agenda {
   /**
    * @param group only its settings that cannot change are used
    * @param limit most lanes that wait for a worker, and most that wait for a time
+   * @param maxExtraBytes above this sum of {@link Lane#extraBytes}, large lanes make room; those
+   *     with credit only above twice as much
    */
-  Agenda(Group group, ShardReader reader, IntSupplier limit) {
+  Agenda(Group group, ShardReader reader, IntSupplier limit, LongSupplier maxExtraBytes) {
+    this.maxExtraBytes = maxExtraBytes;
     this.group = group;
     this.reader = reader;
     this.limit = limit;
@@ -103,9 +113,8 @@ final class Agenda {
 
   /** Replaces a lane by one with another cursor. The old one is never leased from again. */
   Lane replace(Lane old, Cursor cursor) {
-    waiting.remove(old);
+    drop(old);
     old.isBlocked = true;
-    old.isDropped = true;
     Lane lane = Lane.of(group, old.subject, cursor);
     lane.head = old.head;
     lanes.put(old.subject, lane);
@@ -118,26 +127,73 @@ final class Agenda {
   }
 
   private void place(Lane lane, long nowMillis, boolean exceedsLimit) {
-    if (lane.isQueued || lane.isBlocked || !has(lane)) {
+    if (!has(lane)) {
       return;
     }
-    if (lane.wakeMillis != 0) {
-      waiting.remove(lane);
-      lane.wakeMillis = 0;
+    stopWaiting(lane);
+    boolean isPlaced = lane.isQueued || lane.isBlocked;
+    Lane.Next next = isPlaced ? null : lane.next(nowMillis);
+    count(lane, lane.extraBytes());
+    if (isPlaced) {
+      return;
     }
-    Lane.Next next = lane.next(nowMillis);
     if (next != null && next.dueMillis() > nowMillis) {
       lane.wakeMillis = next.dueMillis();
       waiting.add(lane);
+      waitingExtraBytes += lane.countedBytes;
       dropWaiting();
-    } else if (next != null && (exceedsLimit || hasRoomOrSweeps(lane.subject))) {
+    } else if (next != null && mayGetInLine(lane, exceedsLimit)) {
       enqueue(lane);
     } else if (lane.mayBeForgotten()) {
       drop(lane);
     }
   }
 
+  /** Returns whether a lane may get in line; if not, makes sure that a sweep finds it later. */
+  private boolean mayGetInLine(Lane lane, boolean exceedsLimit) {
+    // Without credit, a large lane gives way to a sweep, which pauses until the sum is low enough.
+    boolean blocksSweep = lane.credit == 0 && lane.countedBytes > 0 && isSweeping() && isHeavy();
+    if (blocksSweep || !fits(lane, lane.credit > 0 ? 2 : 1)) {
+      sweepRangeOf(lane.subject);
+      return false;
+    }
+    return exceedsLimit || hasRoomOrSweeps(lane.subject);
+  }
+
+  /**
+   * Returns whether a lane may stay in memory for leases that a worker claims. An earlier leader
+   * cannot have granted that much.
+   */
+  boolean mayBeClaimed(Lane lane) {
+    return fits(lane, 4);
+  }
+
+  /** Returns whether a lane is small, or the others take less than a multiple of the limit. */
+  private boolean fits(Lane lane, int limits) {
+    return lane.extraBytes() == 0
+        || extraBytes - lane.countedBytes < limits * maxExtraBytes.getAsLong();
+  }
+
+  private boolean isHeavy() {
+    return extraBytes >= maxExtraBytes.getAsLong();
+  }
+
+  private void count(Lane lane, int bytes) {
+    extraBytes += bytes - lane.countedBytes;
+    lane.countedBytes = bytes;
+  }
+
+  private void stopWaiting(Lane lane) {
+    if (lane.wakeMillis != 0) {
+      waiting.remove(lane);
+      waitingExtraBytes -= lane.countedBytes;
+      lane.wakeMillis = 0;
+    }
+  }
+
   private void drop(Lane lane) {
+    stopWaiting(lane);
+    count(lane, 0);
     lanes.remove(lane.subject);
     lane.isDropped = true;
   }
@@ -154,7 +210,7 @@ final class Agenda {
     queued++;
   }
 
-  /** Lets a lane continue the turn that a read interrupted. */
+  /** Lets a lane continue the turn that a read or a delayed message interrupted. */
   void resume(Lane lane) {
     if (!lane.isQueued) {
       interrupted.add(lane);
@@ -221,30 +277,39 @@ final class Agenda {
     }
   }
 
+  /** Drops the lanes that wait longest. Half of the extra bytes stay free for lanes with work. */
   private void dropWaiting() {
-    for (Iterator<Lane> latest = waiting.descendingIterator();
-        waiting.size() > limit.getAsInt() && latest.hasNext(); ) {
-      Lane lane = latest.next();
-      if (lane.mayBeForgotten()) {
-        latest.remove();
-        drop(lane);
-        sweepMillis = Math.min(sweepMillis, lane.wakeMillis);
+    for (Lane lane = waiting.isEmpty() ? null : waiting.last(); lane != null; ) {
+      boolean tooMany = waiting.size() > limit.getAsInt();
+      if (!tooMany && waitingExtraBytes <= maxExtraBytes.getAsLong() / 2) {
+        return;
       }
+      Lane earlier = waiting.lower(lane);
+      if (lane.mayBeForgotten() && (tooMany || lane.countedBytes > 0)) {
+        sweepMillis = Math.min(sweepMillis, lane.wakeMillis);
+        drop(lane);
+      }
+      lane = earlier;
     }
   }
 
   /** Returns whether a subject may get in line; if not, makes sure that a sweep finds it later. */
   private boolean hasRoomOrSweeps(Subject subject) {
     String share = shareOf(subject.name());
-    if (isCrowded(share)) {
+    boolean isCrowded = isCrowded(share);
+    if (!isCrowded && queued < limit.getAsInt()) {
+      return true;
+    }
+    if (isCrowded && (sweeps.size() < limit.getAsInt() || sweeps.containsKey(share))) {
       sweep(share);
-      return false;
+    } else {
+      sweepRangeOf(subject);
     }
-    if (queued >= limit.getAsInt()) {
-      group.prefixes().stream().filter(subject.name()::startsWith).forEach(this::sweep);
-      return false;
-    }
-    return true;
+    return false;
+  }
+
+  private void sweepRangeOf(Subject subject) {
+    group.prefixes().stream().filter(subject.name()::startsWith).forEach(this::sweep);
   }
 
   /**
@@ -288,7 +353,7 @@ final class Agenda {
   /** Reads the next page of a sweep that has room. Returns false if there is none. */
   boolean sweepOn(long nowMillis) {
     String prefix =
-        queued >= limit.getAsInt()
+        queued >= limit.getAsInt() || isHeavy()
             ? null
             : sweeps.keySet().stream()
                 .filter(each -> !isCrowded(shareOf(each)))
@@ -299,7 +364,13 @@ final class Agenda {
     }
     Sweep sweep = Objects.requireNonNull(sweeps.remove(prefix));
     Unsettled.Page page =
-        Unsettled.page(reader, group, prefix, sweep.afterName, Math.min(PAGE, limit.getAsInt()));
+        Unsettled.page(
+            reader,
+            group,
+            prefix,
+            sweep.afterName,
+            Math.min(PAGE, limit.getAsInt()),
+            Math.min(Unsettled.PAGE_BYTES, maxExtraBytes.getAsLong() / 8));
     String lastName = admit(prefix, page, nowMillis);
     if (lastName != null) {
       sweep.afterName = lastName;
@@ -322,7 +393,8 @@ final class Agenda {
           lanes.computeIfAbsent(
               found.subject(), subject -> Lane.of(group, subject, found.cursor()));
       lane.head = Math.max(lane.head, found.state().head().messageId());
-      // A page may exceed the limit: a sweep that dropped its own finds would never end.
+      lane.credit = (int) lane.cursor.unsettled(1, lane.cursor.passedId());
+      // A page may exceed the limits: a sweep that dropped its own finds would never end.
       place(lane, nowMillis, true);
     }
     return page.lastName();

@@ -37,7 +37,9 @@ final class AttachedWorker {
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private final Attach attach;
-  private final Consumer<DispatchResponse> link;
+
+  // Null once it is closed. Its runs may outlive the link by hours, but the link's call must not.
+  private @Nullable Consumer<DispatchResponse> link;
 
   /** By token; includes those that have expired, until the worker shows that it is alive. */
   private final Map<Long, HeldRun> runs = new LinkedHashMap<>();
@@ -50,7 +52,6 @@ final class AttachedWorker {
   private boolean knowsOfWork;
   private boolean draining;
   private boolean leaving;
-  private boolean closed;
 
   /** Messages in its runs. */
   int messages;
@@ -62,7 +63,7 @@ final class AttachedWorker {
   boolean isInLine;
 
   AttachedWorker(Attach attach, Consumer<DispatchResponse> link) {
-    this.attach = attach;
+    this.attach = attach.toBuilder().setWorker(attach.getWorker().toBuilder().clearHeld()).build();
     this.link = link;
   }
 
@@ -85,11 +86,11 @@ final class AttachedWorker {
   }
 
   boolean isClosed() {
-    return closed;
+    return link == null;
   }
 
   private boolean accepts() {
-    return !closed && !draining && unreadBytes < MAX_UNREAD_BYTES && messages < MAX_MESSAGES;
+    return !isClosed() && !draining && unreadBytes < MAX_UNREAD_BYTES && messages < MAX_MESSAGES;
   }
 
   boolean hasRoom() {
@@ -122,7 +123,7 @@ final class AttachedWorker {
    * Returns the bytes of large frames that are on their way, and therefore in the memory of nodes.
    */
   long transitBytes(long nowNanos) {
-    return closed || unreadBytes < Link.CONFIRMED_BYTES || nowNanos - sentNanos > TRANSIT_NANOS
+    return isClosed() || unreadBytes < Link.CONFIRMED_BYTES || nowNanos - sentNanos > TRANSIT_NANOS
         ? 0
         : unreadBytes;
   }
@@ -185,19 +186,21 @@ final class AttachedWorker {
     if (hasLeft) {
       frame().setLeft(true);
     }
-    if (frame != null && !closed) {
+    if (frame != null && link != null) {
       link.accept(frame.build());
     }
     frame = null;
-    closed |= hasLeft;
+    if (hasLeft) {
+      close(null);
+    }
   }
 
   /** Ends the link, and says why unless the other end has closed it. */
   void close(@Nullable BrokerException reason) {
-    if (reason != null && !closed) {
+    if (reason != null && link != null) {
       link.accept(DispatchResponse.newBuilder().setRefusal(reason.toProto()).build());
     }
-    closed = true;
+    link = null;
     unanswered.clear();
   }
 

@@ -81,7 +81,7 @@ final class Census {
 
   /** Completes after a count that began after this call; at once if an expensive one is recent. */
   CompletableFuture<Void> recount(Group group) {
-    restNanos.values().removeIf(until -> System.nanoTime() - until > 0);
+    endRests();
     if (restNanos.containsKey(group.epoch())) {
       return CompletableFuture.completedFuture(null);
     }
@@ -99,12 +99,17 @@ final class Census {
     return (shared == null ? own : shared).copy();
   }
 
+  private void endRests() {
+    restNanos.values().removeIf(until -> System.nanoTime() - until > 0);
+  }
+
   private void schedule(String afterName, long millis) {
     var unused = threads.schedule(() -> countNext(afterName), millis, TimeUnit.MILLISECONDS);
   }
 
   private void countNext(String afterName) {
     long beginNanos = System.nanoTime();
+    endRests();
     List<Group> next = new ArrayList<>(1);
     attempt(
         () -> {
@@ -144,7 +149,8 @@ final class Census {
     GroupCount.Builder count = GroupCount.newBuilder().setCountedAtMillis(nowMillis);
     for (String prefix : group.prefixes()) {
       for (String afterName = ""; afterName != null; ) {
-        Unsettled.Page page = Unsettled.page(shard.reader(), group, prefix, afterName, PAGE);
+        Unsettled.Page page =
+            Unsettled.page(shard.reader(), group, prefix, afterName, PAGE, Unsettled.PAGE_BYTES);
         page.subjects().forEach(found -> add(count, group, found));
         afterName = page.lastName();
       }

@@ -274,7 +274,7 @@ public final class Dispatcher {
       }
       try {
         queue = current.queue(current.group(attach.getWorker().getGroup(), attach.getGroupId()));
-        queue.attach(worker);
+        queue.attach(worker, attach.getWorker().getHeldList());
       } catch (BrokerException refusal) {
         worker.close(refusal);
       }

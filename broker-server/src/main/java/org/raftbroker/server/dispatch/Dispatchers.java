@@ -14,7 +14,7 @@ import org.raftbroker.raft.Shards;
 /** This node's dispatchers, one for each shard. Any thread; nothing blocks. */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
   /** Heap for a lane or a lease, with a subject of usual length. */
-  private static final int LANE_BYTES = 512;
+  static final int LANE_BYTES = 512;
 
   /** Two, so that a long count does not delay all others. */
   private final ScheduledExecutorService census =

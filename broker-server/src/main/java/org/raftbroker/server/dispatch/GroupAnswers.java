@@ -93,7 +93,12 @@ record GroupAnswers(Reign reign, GroupQuestion question, CompletableFuture<Group
           "id is %s, but the highest id of \"%s\" is %s; seek to %s at most"
               .formatted(step.id(), subject, head, head + 1));
     }
-    return step;
+    // Every replica holds all that an entry resends in memory, so the entry must not resend much.
+    DeadLetter letter =
+        step.kind() == Step.Kind.RESEND
+            ? reign.reader.deadLetter(group(), subject, step.id())
+            : null;
+    return letter == null ? step : Step.resend(subject, step.id(), letter.getSerializedSize());
   }
 
   private CompletableFuture<List<GroupState>> describe() {

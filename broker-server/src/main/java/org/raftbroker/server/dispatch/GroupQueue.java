@@ -75,7 +75,7 @@ final class GroupQueue {
   GroupQueue(Reign reign, Group group) {
     this.reign = reign;
     this.group = group;
-    this.agenda = new Agenda(group, reign.reader, reign::maxLanes);
+    this.agenda = new Agenda(group, reign.reader, reign::maxLanes, reign::maxExtraBytes);
     this.leases = new Leases(this, reign);
     this.proposer = new Proposer(reign, group);
     this.createdNanos = reign.nanos();
@@ -92,7 +92,8 @@ final class GroupQueue {
     wake();
   }
 
-  void attach(AttachedWorker worker) {
+  /** Adds a worker, with the leases that it says it holds. */
+  void attach(AttachedWorker worker, List<Lease> held) {
     AttachedWorker previous = workers.get(worker.worker().getSession());
     if (previous != null) {
       boolean isNewer = worker.succeeds(previous);
@@ -106,7 +107,7 @@ final class GroupQueue {
       }
     }
     workers.put(worker.worker().getSession(), worker);
-    leases.adopt(worker, previous);
+    leases.adopt(worker, held, previous);
     worker.status(status());
     changed(worker);
   }
@@ -260,7 +261,7 @@ final class GroupQueue {
           bytes >= roomBytes
               || proposer.isFull()
               || reads >= MAX_READS
-              || leases.inFlight >= reign.maxInFlight();
+              || leases.size() >= reign.maxInFlight();
       Lane lane = line.isEmpty() || isLimited ? null : agenda.poll();
       if (lane == null) {
         return turns > 0 && agenda.isSweeping();
@@ -295,7 +296,10 @@ final class GroupQueue {
           DispatchedMessage.newBuilder()
               .setLease(lease)
               .setMessage(UnsafeByteOperations.unsafeWrap(message.frame()))
-              .setLastFailure(open.reason()));
+              .setLastFailure(
+                  open.failures() == 0
+                      ? ""
+                      : reign.reader.lastFailure(group, lane.subject, message.id())));
     }
     DispatchedRun content = run.build();
     worker.send(leases.grant(token, lane, granted), content, reign.nanos());
@@ -327,6 +331,7 @@ final class GroupQueue {
       agenda.resumePostponed();
     }
     workers.values().removeIf(worker -> worker.isClosed() && worker.runs().isEmpty());
+    line.removeIf(AttachedWorker::isClosed);
     // A silent node must not keep work from other workers.
     workers.values().forEach(worker -> worker.isAsked = false);
     if (nowNanos - statusNanos >= STATUS_NANOS) {

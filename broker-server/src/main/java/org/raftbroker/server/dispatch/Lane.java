@@ -37,10 +37,17 @@ abstract sealed class Lane permits OrderedLane, UnorderedLane {
   /** Whether the ids before the group's start are skipped. */
   boolean hasBegun;
 
+  /**
+   * How many more messages it may handle before it must make room. A large cursor is expensive to
+   * read and write, which would dominate if its lane were dropped after each message.
+   */
+  int credit;
+
   // Belong to the agenda.
   boolean isDropped;
   boolean isQueued;
   long wakeMillis;
+  int countedBytes;
 
   Lane(Subject subject, Cursor cursor) {
     this.subject = subject;
@@ -79,6 +86,11 @@ abstract sealed class Lane permits OrderedLane, UnorderedLane {
   long dueMillis(long id) {
     Cursor.Open open = cursor.unsettled(id);
     return open == null ? 0 : open.dueMillis();
+  }
+
+  /** Returns the heap that it takes beyond {@link Dispatchers#LANE_BYTES}, in bytes. */
+  int extraBytes() {
+    return 0;
   }
 
   /** Returns whether the store has all that this lane knows. */

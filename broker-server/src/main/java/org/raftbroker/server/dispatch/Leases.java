@@ -56,6 +56,11 @@ final class Leases {
     return runs.isEmpty() && parking.isEmpty();
   }
 
+  /** Returns how many messages it keeps in memory: those in runs, and those that it must park. */
+  int size() {
+    return inFlight + parking.size();
+  }
+
   HeldRun grant(long token, Lane lane, List<Lease> leases) {
     HeldRun run = new HeldRun(token, lane, leases);
     leases.forEach(lease -> lane.taken.add(lease.getId()));
@@ -76,9 +81,9 @@ final class Leases {
    * Gives a worker the runs that it says it holds, and releases the others of its previous link:
    * they never arrived.
    */
-  void adopt(AttachedWorker worker, @Nullable AttachedWorker previous) {
+  void adopt(AttachedWorker worker, List<Lease> stated, @Nullable AttachedWorker previous) {
     Map<Long, List<Lease>> held =
-        worker.worker().getHeldList().stream()
+        stated.stream()
             .collect(
                 Collectors.groupingBy(Lease::getToken, LinkedHashMap::new, Collectors.toList()));
     held.forEach(
@@ -107,12 +112,13 @@ final class Leases {
     Subject subject = Subject.accepted(any.getSubject());
     if (reign.hasGranted(any.getToken())
         || !queue.group().covers(subject)
-        || inFlight >= 2 * reign.maxInFlight()) {
+        || size() >= 2 * reign.maxInFlight()) {
       return null;
     }
     Lane lane = queue.lane(subject);
     boolean mayHaveRun =
         !lane.isBlocked
+            && queue.agenda.mayBeClaimed(lane)
             && !lane.cursor.isStopped()
             && (!queue.group().isOrdered() || !isHeld(lane));
     List<Lease> leases = new ArrayList<>();
@@ -180,8 +186,8 @@ final class Leases {
 
   /** Ends the first lease of a run; unless it is done, also the others. */
   private void conclude(HeldRun run, Settlement settlement, Consumer<Verdict> answer) {
+    Lane lane = run.lane();
     Lease lease = drop(run);
-    Lane lane = run.lane;
     Group group = queue.group();
     long millis = settlement.getMillis();
     switch (settlement.getAction()) {
@@ -298,7 +304,7 @@ final class Leases {
     if (run.worker != null) {
       run.worker.messages--;
     }
-    return run.leases.remove();
+    return run.removeFirst();
   }
 
   /**
@@ -306,10 +312,14 @@ final class Leases {
    * needs no step.
    */
   private void release(HeldRun run) {
-    while (!run.leases.isEmpty()) {
-      run.lane.giveBack(drop(run).getId());
+    if (run.leases.isEmpty()) {
+      return;
     }
-    queue.place(run.lane);
+    Lane lane = run.lane();
+    while (!run.leases.isEmpty()) {
+      lane.giveBack(drop(run).getId());
+    }
+    queue.place(lane);
   }
 
   private void end(HeldRun run) {
@@ -329,7 +339,10 @@ final class Leases {
 
   /** Takes all runs of a lane from their workers. */
   void revoke(Lane lane) {
-    for (HeldRun run : runs.values().stream().filter(held -> held.lane == lane).toList()) {
+    for (HeldRun run :
+        runs.values().stream()
+            .filter(held -> !held.leases.isEmpty() && held.lane() == lane)
+            .toList()) {
       release(run);
       lose(run);
     }

@@ -147,6 +147,11 @@ final class Reign {
     return Math.min(MAX_LANES, maxInFlight() / 4);
   }
 
+  /** Returns most {@link Lane#extraBytes} of one group: a quarter of its part of the memory. */
+  long maxExtraBytes() {
+    return (long) maxInFlight() * Dispatchers.LANE_BYTES / 4;
+  }
+
   /**
    * Returns most lanes of a group that reads ahead; their messages add at most half to its part of
    * the memory.

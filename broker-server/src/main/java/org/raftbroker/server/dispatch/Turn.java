@@ -29,6 +29,7 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
   /** Returns the messages of the run, which have consecutive ids; empty if there is none now. */
   List<StoredMessage> take() {
     List<StoredMessage> run = nextRun();
+    lane.credit = Math.max(0, lane.credit - Math.max(1, run.size()));
     lane.ahead.trimTo(mayReadAhead() ? ReadAhead.MAX_BYTES : 0);
     return run;
   }
@@ -87,6 +88,9 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
       skip(first.id(), first.id());
     } else if (deliverAtMillis > nowMillis) {
       lane.delay(first.id(), deliverAtMillis);
+      // Only this lane knows the delays. If it were dropped before it has passed them all, the next
+      // one would begin again, and later messages might never have their turn.
+      queue.agenda.resume(lane);
     } else if (reign.mayBeHeld(first)) {
       queue.agenda.postpone(lane);
     } else {

@@ -12,6 +12,12 @@ import org.raftbroker.message.Subject;
  * A subject with many runs at a time. Messages that have returned and are due go before new ones.
  */
 final class UnorderedLane extends Lane {
+  /** Heap of an entry of {@link #returned}. */
+  private static final int NEXT_BYTES = 40;
+
+  /** The heap of a few unsettled ids, which is a part of every lane's share. */
+  private static final int USUAL_BYTES = 128;
+
   private final Group group;
 
   // Unsettled ids below newId that no run has. Entries that a run or a claim has made obsolete are
@@ -41,16 +47,18 @@ final class UnorderedLane extends Lane {
 
   private void passKnownIds() {
     if (newId <= cursor.passedId()) {
-      cursor
-          .open()
-          .tailMap(newId, true)
-          .forEach((id, open) -> returned.add(new Next(id, open.dueMillis())));
+      cursor.open(newId).forEach(open -> returned.add(new Next(open.id(), open.dueMillis())));
       head = Math.max(head, cursor.passedId());
       newId = cursor.passedId() + 1;
     }
     while (taken.contains(newId)) {
       newId++;
     }
+  }
+
+  @Override
+  int extraBytes() {
+    return Math.max(0, cursor.openBytes() + NEXT_BYTES * returned.size() - USUAL_BYTES);
   }
 
   @Override

@@ -17,15 +17,24 @@ import org.raftbroker.storage.SubjectState;
  * store knows it.
  */
 record Unsettled(Subject subject, SubjectState state, Cursor cursor) {
+  /** The heap of ten cursors of the largest size. */
+  static final long PAGE_BYTES = 256 * 1024;
+
   /**
    * @param lastName the name after which the next page begins; null if this is the last page
    */
   record Page(List<Unsettled> subjects, @Nullable String lastName) {}
 
-  /** Examines the next {@code limit} names with a prefix. Reads the disk. */
-  static Page page(ShardReader reader, Group group, String prefix, String afterName, int limit) {
+  /**
+   * Examines the next {@code limit} names with a prefix. Reads the disk.
+   *
+   * @param maxBytes stop once the open ids of the cursors take this much heap
+   */
+  static Page page(
+      ShardReader reader, Group group, String prefix, String afterName, int limit, long maxBytes) {
     List<KnownSubject> names = reader.subjects(prefix, afterName, limit);
     List<Unsettled> found = new ArrayList<>();
+    long bytes = 0;
     for (KnownSubject known : names) {
       if (group.covers(known.subject())) {
         var candidate =
@@ -33,6 +42,10 @@ record Unsettled(Subject subject, SubjectState state, Cursor cursor) {
         if (candidate.cursor.isStopped()
             || (candidate.from(1) > 0 && !candidate.endsBeforeStart(reader, group))) {
           found.add(candidate);
+        }
+        bytes += candidate.cursor.openBytes();
+        if (bytes >= maxBytes) {
+          return new Page(found, known.subject().name());
         }
       }
     }

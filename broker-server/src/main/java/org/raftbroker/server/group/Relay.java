@@ -50,8 +50,8 @@ public final class Relay {
   /** The contract promises a status every 2 s. */
   private static final int TICKS_PER_STATUS = 4;
 
-  /** Beyond this, the worker's requests wait in its connection. */
-  private static final int MAX_UNANSWERED = 20_000;
+  /** Beyond this heap of settlements, the worker's requests wait in its connection. */
+  private static final int MAX_UNANSWERED_BYTES = 4 << 20;
 
   final Leaders leaders;
   final ScheduledExecutorService loop;
@@ -104,7 +104,7 @@ public final class Relay {
   /** Returns whether to read the worker's next request. */
   public boolean acceptsMore() {
     return client.isReady()
-        && links.stream().mapToInt(ShardLink::unanswered).sum() < MAX_UNANSWERED;
+        && links.stream().mapToInt(ShardLink::unansweredBytes).sum() < MAX_UNANSWERED_BYTES;
   }
 
   public void drain() {

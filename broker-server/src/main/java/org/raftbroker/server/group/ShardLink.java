@@ -34,6 +34,9 @@ final class ShardLink {
   /** With the longest subjects and reasons, they still fit into a frame. */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
 
+  /** Heap of a settlement and its lease, without their texts. */
+  private static final int SETTLEMENT_BYTES = 200;
+
   private final Relay relay;
   private final int shard;
   private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
@@ -52,6 +55,7 @@ final class ShardLink {
   private long heardNanos = System.nanoTime();
   private GroupStatus status =
       GroupStatus.newBuilder().setIdleBecause(GroupStatus.Idle.SEARCHING).build();
+  private int unansweredTextBytes;
   private long unconfirmedBytes;
   private int lent;
   private boolean hasWork;
@@ -100,6 +104,7 @@ final class ShardLink {
       long leftMillis = extension.settlement.getMillis() - usedMillis;
       if (leftMillis > 0) {
         unanswered.addFirst(extension.settlement.toBuilder().setMillis(leftMillis).build());
+        unansweredTextBytes += textBytes(extension.settlement);
       }
     }
     extensions.clear();
@@ -157,6 +162,7 @@ final class ShardLink {
     List<Relay.Result> results = new ArrayList<>(frame.getVerdictsCount());
     for (Verdict verdict : frame.getVerdictsList()) {
       Settlement answered = unanswered.remove();
+      unansweredTextBytes -= textBytes(answered);
       if (answered.getAction() != Settlement.Action.EXTEND) {
         results.add(new Relay.Result(answered.getLease(), verdict));
         extensions.remove(answered.getLease().getToken());
@@ -180,6 +186,7 @@ final class ShardLink {
 
   void settle(List<Settlement> settlements) {
     unanswered.addAll(settlements);
+    settlements.forEach(settlement -> unansweredTextBytes += textBytes(settlement));
     sendInFrames(settlements);
   }
 
@@ -221,8 +228,14 @@ final class ShardLink {
     return runs() + lent;
   }
 
-  int unanswered() {
-    return unanswered.size();
+  /** Returns the heap of the settlements without a result. */
+  int unansweredBytes() {
+    return SETTLEMENT_BYTES * unanswered.size() + unansweredTextBytes;
+  }
+
+  private static int textBytes(Settlement settlement) {
+    return Character.BYTES
+        * (settlement.getReason().length() + settlement.getLease().getSubject().length());
   }
 
   boolean hasWork() {

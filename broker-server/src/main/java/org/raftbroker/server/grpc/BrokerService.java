@@ -135,7 +135,7 @@ public final class BrokerService {
     long arrivedNanos = System.nanoTime();
     NewMessage message = checked(caller, request);
     Shard shard = shards.of(message.subject());
-    WireFormat.checkBody(message, shard.settings(message.subject()));
+    WireFormat.checkBody(message, shard.maxBodyBytes(message.subject()));
     quotas.requireRate(message.subject());
     quotas.store(message.subject(), request);
     CompletableFuture<Outcome> outcome = shard.publish(List.of(message));

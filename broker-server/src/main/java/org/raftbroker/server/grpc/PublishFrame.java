@@ -65,7 +65,7 @@ final class PublishFrame {
       try {
         message = check.apply(requests.get(i));
         shardOfValid[i] = shards.of(message.subject());
-        WireFormat.checkBody(message, shardOfValid[i].settings(message.subject()));
+        WireFormat.checkBody(message, shardOfValid[i].maxBodyBytes(message.subject()));
       } catch (BrokerException refusal) {
         frame.errors[i] = ErrorStatus.of(refusal);
         continue;

@@ -11,7 +11,6 @@ import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
-import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
@@ -94,8 +93,7 @@ record WireFormat(LimitsConfig limits) {
   }
 
   /** Refuses a body that is larger than its subject allows, as far as this node knows. */
-  static void checkBody(NewMessage message, SubjectSettings settings) {
-    int maxBytes = settings.maxBodyBytes();
+  static void checkBody(NewMessage message, int maxBytes) {
     int bodyBytes = message.body().size();
     if (maxBytes != 0 && bodyBytes > maxBytes) {
       throw new BrokerException(

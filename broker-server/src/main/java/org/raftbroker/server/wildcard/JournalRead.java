@@ -23,11 +23,23 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
     int left = Matches.MAX_BYTES;
     for (int i = 0; i < Math.min(MAX_RUNS, page.runs().size()) && left > 0; i++) {
       JournalPage.Run run = page.runs().get(i);
-      reads.add(shard.readHere(run.subject(), run.fromId(), Math.min(run.bytes(), left)));
-      left -= run.bytes();
+      // A read of removed ids returns the next message instead, which may be far larger than the
+      // run.
+      CompletableFuture<MessageRun> read =
+          run.toId() < shard.reader().firstId(run.subject())
+              ? CompletableFuture.completedFuture(new MessageRun(List.of(), run.toId()))
+              : shard.readHere(run.subject(), run.fromId(), Math.min(run.bytes(), left));
+      reads.add(read);
+      left -= Math.max(run.bytes(), bytesSoFar(read));
     }
     return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
         .thenApply(done -> answer(reads));
+  }
+
+  private static int bytesSoFar(CompletableFuture<MessageRun> read) {
+    return read.isDone() && !read.isCompletedExceptionally()
+        ? read.join().messages().stream().mapToInt(message -> message.frame().length).sum()
+        : 0;
   }
 
   private MatchAnswer answer(List<CompletableFuture<MessageRun>> reads) {

@@ -217,7 +217,7 @@ final class FollowingTest {
     assertThat(shard.subjects("ord", "", 10).join())
         .extracting(KnownSubject::subject)
         .containsExactly(ORDERS);
-    ReceivingClient.awaitUntil(() -> shard.settings(ORDERS).maxBodyBytes() == 10);
+    ReceivingClient.awaitUntil(() -> shard.maxBodyBytes(ORDERS) == 10);
     assertThat(shard.publish(List.of(message())).join().id(0)).isEqualTo(8);
   }
 

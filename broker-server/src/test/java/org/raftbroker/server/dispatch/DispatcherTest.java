@@ -10,23 +10,29 @@ import static org.raftbroker.proto.Settlement.Action.RELEASE;
 import static org.raftbroker.proto.Settlement.Action.RETRY;
 
 import com.google.protobuf.ByteString;
+import java.lang.ref.WeakReference;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -47,10 +53,12 @@ import org.raftbroker.proto.peer.DeadLettersQuestion;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedMessage;
+import org.raftbroker.proto.peer.DispatchedRun;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.server.LeaderOfOne;
@@ -131,6 +139,7 @@ final class DispatcherTest {
     leader.moveClock(Duration.ofSeconds(39));
     List<Lease> last = worker.nextRun();
     assertThat(last).map(Lease::getAttempt).containsExactly(3, 1, 1);
+    assertThat(worker.lastFailure).isEqualTo("because");
     worker.settle(last.get(0), RETRY);
 
     assertThat(worker.nextRun())
@@ -342,6 +351,81 @@ final class DispatcherTest {
     assertThat(describe().getCount().getBacklog()).isZero();
   }
 
+  /** A lane counted as 512 bytes, whatever its cursor had, so failures filled the leader's heap. */
+  @Test
+  void onlyAFewSubjectsWithManyFailuresAreInMemoryAndTheyDelayNoOthers() {
+    create(settings().setUnordered(true));
+    for (int i = 0; i < 8; i++) {
+      publishAndFail(new Subject("s" + i), 1_000, 2);
+    }
+    TestWorker worker = new TestWorker(100);
+    List<Lease> held = new ArrayList<>(List.of(worker.next(), worker.next()));
+    worker.awaitIdle(Idle.SEARCHING);
+
+    leader.publish(Stream.of("healthy"));
+    held.add(worker.next());
+    assertThat(held).map(Lease::getSubject).containsExactly("s0", "s0", "healthy");
+
+    held.forEach(lease -> worker.send(lease, DONE));
+    assertThat(worker.finish(14)).allMatch(lease -> lease.getId() > 1_000);
+    worker.awaitIdle(Idle.WAITING);
+
+    leader.moveClock(Duration.ofHours(1));
+    assertThat(worker.finish(8_000)).doesNotHaveDuplicates();
+    assertThat(describe().getCount().getBacklog()).isZero();
+  }
+
+  /** Publishes messages that have failed and are due in an hour, and then untried ones. */
+  private void publishAndFail(Subject subject, int failed, int untried) {
+    leader.publish(Stream.generate(subject::name).limit(failed + untried));
+    long dueMillis = leader.millis() + Duration.ofHours(1).toMillis();
+    List<Step> failures =
+        LongStream.rangeClosed(1, failed)
+            .mapToObj(id -> Step.retry(subject, id, 1, dueMillis, "because"))
+            .toList();
+    leader.shard.propose(new AdvanceGroup("g", GROUP_ID, failures)).join();
+  }
+
+  @Test
+  void messagesArriveFromBehindMoreDelayedOnesThanFitIntoMemory() {
+    create(settings().setUnordered(true));
+    for (int i = 0; i < 10; i++) {
+      leader.shard.publish(Collections.nCopies(1_000, message("s" + i, 0, 3_600_000))).join();
+      leader.publish(Stream.of("s" + i));
+    }
+    TestWorker worker = new TestWorker(1);
+
+    assertThat(worker.finish(10)).map(Lease::getId).containsOnly(1_001L);
+    worker.awaitIdle(Idle.WAITING);
+  }
+
+  /** Closed workers left the line only at its head, which does not move in an idle group. */
+  @Test
+  void closedWorkersAndTheirCallsAreForgottenWithoutTraffic() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    var call = new WeakReference<>(visit(TestWorker::next));
+    new TestWorker(1).awaitIdle(Idle.SUBJECTS_BUSY);
+
+    // Only the leader's record of the worker has this string.
+    var name = new WeakReference<>(visit(worker -> {}).worker.getName());
+
+    await()
+        .atMost(BOUND)
+        .until(
+            () -> {
+              System.gc();
+              return call.get() == null && name.get() == null;
+            });
+  }
+
+  private TestWorker visit(Consumer<TestWorker> use) {
+    TestWorker worker = new TestWorker(1);
+    use.accept(worker);
+    worker.link.close();
+    return worker;
+  }
+
   /** Each worker was sent a large message at once, so fifty of them filled the leader's memory. */
   @Test
   void largeMessagesForManyWorkersLeaveInSteps() {
@@ -364,6 +448,44 @@ final class DispatcherTest {
     frozenNanos.set(0);
     workers.forEach(worker -> worker.settle(worker.next(), PARK));
     assertThat(describe().getGroup().getParked()).isEqualTo(6);
+  }
+
+  /** A resend weighed 50 bytes, so one log entry could publish any number of large letters. */
+  @Test
+  void largeDeadLettersAreResentInEntriesOfTheirOwn() {
+    create(settings());
+    NewMessage large =
+        new NewMessage(new Subject("a"), ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null);
+    leader.shard.publish(Collections.nCopies(4, large)).join();
+    TestWorker worker = new TestWorker(1);
+    for (int i = 0; i < 4; i++) {
+
+      worker.settle(worker.next(), PARK);
+    }
+    worker.link.close();
+    List<Integer> messagesByEntry = new CopyOnWriteArrayList<>();
+    leader.listen(messages -> messagesByEntry.add(messages.size()));
+
+    LongStream.rangeClosed(1, 4)
+        .mapToObj(id -> CommandCodec.toProto(Step.of(Step.Kind.RESEND, large.subject(), id)))
+        .map(
+            step ->
+                dispatcher.ask(
+                    GroupQuestion.newBuilder()
+                        .setGroup("g")
+                        .setGroupId(GROUP_ID)
+                        .setStep(step)
+                        .build()))
+        .toList()
+        .forEach(CompletableFuture::join);
+
+    await()
+        .atMost(BOUND)
+        .untilAsserted(
+            () ->
+                assertThat(messagesByEntry)
+                    .filteredOn(count -> count > 0)
+                    .containsExactly(1, 1, 1, 1));
   }
 
   @Test
@@ -514,10 +636,12 @@ final class DispatcherTest {
     final BlockingQueue<List<Lease>> runs = new LinkedBlockingQueue<>();
     final Set<Long> lost = ConcurrentHashMap.newKeySet();
     volatile boolean refused;
+    volatile String lastFailure = "";
 
     private final BlockingQueue<Verdict> verdicts = new LinkedBlockingQueue<>();
     private final BlockingQueue<Idle> idle = new LinkedBlockingQueue<>();
     private final Link link;
+    private final AtomicLong unconfirmedBytes = new AtomicLong();
     private int unanswered;
 
     TestWorker(int concurrency) {
@@ -537,6 +661,10 @@ final class DispatcherTest {
     }
 
     private void receive(DispatchResponse frame) {
+      for (DispatchedRun run : frame.getRunsList()) {
+        lastFailure = run.getMessages(0).getLastFailure();
+        unconfirmedBytes.addAndGet(run.getSerializedSize());
+      }
       frame
           .getRunsList()
           .forEach(
@@ -567,6 +695,7 @@ final class DispatcherTest {
       unanswered++;
       link.send(
           DispatchRequest.newBuilder()
+              .setReadBytes(unconfirmedBytes.getAndSet(0))
               .addSettlements(
                   Settlement.newBuilder().setLease(lease).setAction(action).setReason("because"))
               .build());

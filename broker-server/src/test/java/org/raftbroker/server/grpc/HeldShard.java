@@ -88,8 +88,8 @@ public final class HeldShard implements Shard {
   }
 
   @Override
-  public SubjectSettings settings(Subject subject) {
-    return shard.settings(subject);
+  public int maxBodyBytes(Subject subject) {
+    return shard.maxBodyBytes(subject);
   }
 
   @Override

@@ -58,7 +58,7 @@ final class ScriptedShard implements Shard {
   }
 
   @Override
-  public SubjectSettings settings(Subject subject) {
+  public int maxBodyBytes(Subject subject) {
     throw new UnsupportedOperationException("metrics only look");
   }
 

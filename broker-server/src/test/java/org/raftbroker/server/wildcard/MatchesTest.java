@@ -3,10 +3,15 @@ package org.raftbroker.server.wildcard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
+import com.sun.management.ThreadMXBean;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -14,12 +19,16 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.peer.MatchAnswer;
 import org.raftbroker.proto.peer.MatchQuestion;
 import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.server.LeaderOfOne;
+import org.raftbroker.storage.JournalPage;
+import org.raftbroker.storage.JournalPosition;
 
 /** Reads patterns from a real store whose journal is so small that tests reach its end. */
 final class MatchesTest {
@@ -98,6 +107,48 @@ final class MatchesTest {
     assertThat(names)
         .filteredOn(name -> name.startsWith("orders.0#"))
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
+  }
+
+  @Test
+  void aPositionInTheFutureSkipsEarlierMessagesAlsoWhenItIsResumed() {
+    long startMillis = leader.millis() + Duration.ofHours(1).toMillis();
+    position = Matches.toProto(JournalPosition.at(startMillis));
+    CompletableFuture<MatchAnswer> early = read("orders.>");
+    leader.publish(Stream.of("orders.a"));
+    assertThat(early.join().getMessagesList()).isEmpty();
+
+    position = early.join().getNext();
+    leader.publish(Stream.of("orders.a"));
+    leader.moveClock(Duration.ofHours(1));
+    leader.publish(Stream.of("orders.a"));
+
+    assertThat(read("orders.>").join().getMessagesList())
+        .map(MatchesTest::name)
+        .containsExactly("orders.a#3");
+  }
+
+  /** Each purged run read the subject's next message instead, so one page held it 256 times. */
+  @Test
+  void purgedRunsDoNotEachReadTheLargeMessageAfterThem() {
+    Subject subject = new Subject("orders.a");
+    leader.publish(IntStream.range(0, 200).mapToObj(i -> i % 2 == 0 ? "orders.a" : "other"));
+    leader.shard.purge(subject, 100).join();
+    leader
+        .shard
+        .publish(
+            List.of(
+                new NewMessage(subject, ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null)))
+        .join();
+    JournalPage page =
+        leader.shard.reader().journal(JournalPosition.at(0), subject::equals, JournalRead.MAX_RUNS);
+    var thread = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    long bytesBefore = thread.getCurrentThreadAllocatedBytes();
+
+    MatchAnswer answer =
+        new JournalRead(leader.shard, Objects.requireNonNull(page)).messages().join();
+
+    assertThat(thread.getCurrentThreadAllocatedBytes() - bytesBefore).isLessThan(20 << 20);
+    assertThat(answer.getMessagesList()).map(MatchesTest::name).containsExactly("orders.a#101");
   }
 
   @Test

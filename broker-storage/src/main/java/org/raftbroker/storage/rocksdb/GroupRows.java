@@ -1,9 +1,9 @@
 package org.raftbroker.storage.rocksdb;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -14,10 +14,14 @@ import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.DeadLetterKey;
+import org.raftbroker.storage.GroupChanges.ReasonKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/** Groups and their dead letters on disk. Nothing is kept in memory. Any thread may read. */
+/**
+ * Groups, the reasons of their failures and their dead letters on disk. Nothing is kept in memory.
+ * Any thread may read.
+ */
 record GroupRows(Database db) {
   @Nullable Group group(String name) {
     byte[] row = db.get(groupKey(name));
@@ -33,10 +37,17 @@ record GroupRows(Database db) {
         row -> Group.of(parse(LogGroup.parser(), row.value())));
   }
 
+  String lastFailure(Group group, Subject subject, long id) {
+    byte[] row = db.get(messageKey(Rows.REASON, group.epoch(), subject.name(), id));
+    return row == null ? "" : new String(row, StandardCharsets.UTF_8);
+  }
+
   @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
-    byte[] letter = db.get(deadKey(Rows.DEAD_LETTER, group.id(), subject.name(), id));
+    byte[] letter = db.get(messageKey(Rows.DEAD_LETTER, group.id(), subject.name(), id));
     byte[] content =
-        letter == null ? null : db.get(deadKey(Rows.DEAD_CONTENT, group.id(), subject.name(), id));
+        letter == null
+            ? null
+            : db.get(messageKey(Rows.DEAD_CONTENT, group.id(), subject.name(), id));
     return letter == null || content == null
         ? null
         : parse(DeadLetter.parser(), content).toBuilder()
@@ -47,7 +58,7 @@ record GroupRows(Database db) {
   List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
     return db.list(
         db.rows,
-        deadKey(Rows.DEAD_LETTER, group.id(), afterSubject, afterId + 1),
+        messageKey(Rows.DEAD_LETTER, group.id(), afterSubject, afterId + 1),
         Rows.after(Rows.DEAD_LETTER, group.id()),
         limit,
         row -> parse(DeadLetter.parser(), row.value()));
@@ -55,7 +66,20 @@ record GroupRows(Database db) {
 
   void write(WriteBatch batch, GroupChanges changes) throws RocksDBException {
     for (Map.Entry<String, Optional<Group>> changed : changes.groups().entrySet()) {
-      write(batch, groupKey(changed.getKey()), changed.getValue().map(Group::toProto));
+      write(
+          batch,
+          groupKey(changed.getKey()),
+          changed.getValue().map(group -> group.toProto().toByteArray()));
+    }
+    for (Map.Entry<ReasonKey, Optional<String>> changed : changes.reasons().entrySet()) {
+      ReasonKey key = changed.getKey();
+      write(
+          batch,
+          messageKey(Rows.REASON, key.epoch(), key.subject().name(), key.id()),
+          changed.getValue().map(reason -> reason.getBytes(StandardCharsets.UTF_8)));
+    }
+    for (long epoch : changes.endedEpochs()) {
+      deleteAll(batch, Rows.REASON, epoch);
     }
 
     for (Map.Entry<DeadLetterKey, Optional<DeadLetter>> changed :
@@ -64,11 +88,13 @@ record GroupRows(Database db) {
       // Two rows, so that a list does not read bodies.
       write(
           batch,
-          deadKey(Rows.DEAD_LETTER, key.groupId(), key.subject().name(), key.id()),
-          changed.getValue().map(letter -> letter.toBuilder().clearBody().clearHeaders().build()));
+          messageKey(Rows.DEAD_LETTER, key.groupId(), key.subject().name(), key.id()),
+          changed
+              .getValue()
+              .map(letter -> letter.toBuilder().clearBody().clearHeaders().build().toByteArray()));
       write(
           batch,
-          deadKey(Rows.DEAD_CONTENT, key.groupId(), key.subject().name(), key.id()),
+          messageKey(Rows.DEAD_CONTENT, key.groupId(), key.subject().name(), key.id()),
           changed
               .getValue()
               .map(
@@ -76,7 +102,8 @@ record GroupRows(Database db) {
                       DeadLetter.newBuilder()
                           .setBody(letter.getBody())
                           .putAllHeaders(letter.getHeadersMap())
-                          .build()));
+                          .build()
+                          .toByteArray()));
     }
 
     for (long groupId : changes.endedGroups()) {
@@ -85,10 +112,10 @@ record GroupRows(Database db) {
     }
   }
 
-  private static void write(WriteBatch batch, byte[] key, Optional<MessageLite> value)
+  private static void write(WriteBatch batch, byte[] key, Optional<byte[]> value)
       throws RocksDBException {
     if (value.isPresent()) {
-      batch.put(key, value.get().toByteArray());
+      batch.put(key, value.get());
     } else {
       batch.delete(key);
     }
@@ -102,8 +129,8 @@ record GroupRows(Database db) {
     return Rows.numbersAndText(name, Rows.GROUP);
   }
 
-  private static byte[] deadKey(byte tag, long groupId, String subject, long id) {
-    byte[] beginning = Rows.numbersAndText(subject + '\0', tag, groupId);
+  private static byte[] messageKey(byte tag, long owner, String subject, long id) {
+    byte[] beginning = Rows.numbersAndText(subject + '\0', tag, owner);
     return ByteBuffer.allocate(beginning.length + 8).put(beginning).putLong(id).array();
   }
 

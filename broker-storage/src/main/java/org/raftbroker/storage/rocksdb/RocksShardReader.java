@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
@@ -72,7 +73,12 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public SubjectSettings settings(Subject subject) {
-    return store.settings.getOrDefault(subject, SubjectSettings.DEFAULT);
+    return store.settings.get(subject);
+  }
+
+  @Override
+  public OptionalInt maxBodyBytesInMemory(Subject subject) {
+    return store.settings.maxBodyBytesInMemory(subject);
   }
 
   @Override
@@ -233,7 +239,7 @@ class RocksShardReader implements ShardReader {
               return false;
             }
             lastIndex = run.logIndex();
-            runMessages += run.messages();
+            runMessages += Math.max(1, run.messages());
             runBytes += run.bytes();
             return true;
           }
@@ -283,6 +289,11 @@ class RocksShardReader implements ShardReader {
   @Override
   public Cursor cursor(Group group, Subject subject) {
     return store.cursors.get(new GroupChanges.CursorKey(group.epoch(), subject));
+  }
+
+  @Override
+  public String lastFailure(Group group, Subject subject, long id) {
+    return store.groups.lastFailure(group, subject, id);
   }
 
   @Override

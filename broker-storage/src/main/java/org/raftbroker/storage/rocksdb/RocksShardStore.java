@@ -8,7 +8,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -57,8 +56,7 @@ public final class RocksShardStore implements AutoCloseable {
   final Journal journal;
   final Map<Long, OriginState> origins = new HashMap<>();
 
-  // Only of subjects that have any. Filled when the store is opened, then by the apply thread.
-  final Map<Subject, SubjectSettings> settings = new ConcurrentHashMap<>();
+  final SettingsRows settings;
 
   // Where to search for the next expired rows: all earlier ones were removed, and new ones are
   // never older. From the start of the table, each search would step over every row removed so far.
@@ -71,13 +69,14 @@ public final class RocksShardStore implements AutoCloseable {
   private boolean failed;
 
   /**
-   * @param subjectBytes heap for the states of subjects; idempotency keys and cursors each get a
-   *     sixteenth more
+   * @param subjectBytes heap for the states of subjects, and as much for their settings;
+   *     idempotency keys and cursors each get a sixteenth more
    * @param journalBytes most bytes of the journal
    */
   RocksShardStore(Database db, long subjectBytes, long journalBytes) {
     this.subjects = new RecentSubjects(subjectBytes);
     this.subjectRows = new SubjectRows(db, subjects);
+    this.settings = new SettingsRows(subjectRows, subjectBytes);
     this.keys = new KeyRows(this, subjectBytes / 16);
     this.db = db;
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
@@ -91,8 +90,7 @@ public final class RocksShardStore implements AutoCloseable {
             position.lastSubjectNumber() == 0 ? JournalPosition.at(0) : position.journalEnd());
     byte[] map = db.get(Rows.numbers(Rows.CLUSTER_MAP));
     this.clusterMap = map == null ? VersionedMap.NONE : Rows.clusterMap(map);
-    this.subjectCount =
-        position.subjects() == Position.NOT_COUNTED ? countSubjects() : position.subjects();
+    this.subjectCount = position.subjects();
     loadOrigins();
     loadSettings();
   }
@@ -136,21 +134,13 @@ public final class RocksShardStore implements AutoCloseable {
         });
     passOver(changes.expiredMessages(), changes.expiredKeys());
     // Before the states: a reader of a message must see the settings under which it was published.
-    changes.retention().settings().forEach(this::remember);
+    changes.retention().settings().forEach(settings::remember);
     subjects.putAll(changes.subjects());
     changes.forgottenOrigins().forEach(origins::remove);
     origins.putAll(changes.origins());
     VersionedMap replaced = changes.clusterMap();
     if (replaced != null) {
       clusterMap = replaced;
-    }
-  }
-
-  private void remember(Subject subject, SubjectSettings changed) {
-    if (changed.equals(SubjectSettings.DEFAULT)) {
-      settings.remove(subject);
-    } else {
-      settings.put(subject, changed);
     }
   }
 
@@ -382,16 +372,10 @@ public final class RocksShardStore implements AutoCloseable {
         });
   }
 
-  private long countSubjects() {
-    long[] count = {0};
-    forEach(Rows.SUBJECT, row -> count[0] += Rows.subjectState(row.value()).isDeleted() ? 0 : 1);
-    return count[0];
-  }
-
   private void loadSettings() {
     forEach(
         Rows.SETTINGS,
-        row -> settings.put(name(Rows.number(row.key(), 0)), Rows.settings(row.value())));
+        row -> settings.remember(name(Rows.number(row.key(), 0)), Rows.settings(row.value())));
   }
 
   private void forEach(byte tag, Consumer<Row> action) {

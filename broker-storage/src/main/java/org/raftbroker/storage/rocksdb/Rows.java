@@ -52,18 +52,13 @@ import org.raftbroker.storage.VersionedMap;
  * Q name                               group
  * U epoch subject                      cursor of a group, unless a sheet has a newer one
  * W logIndex                           sheet: the cursors that an entry changed: {@link CursorRows}
+ * Y epoch subject 0 id                 why the last attempt of an unsettled message failed
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               its body and headers
  * </pre>
  */
 final class Rows {
-  static final int FORMAT = 9;
-
-  /**
-   * Older formats only lack rows: 8 has no sheets; 7 has no journal and no groups; in 6, rows of
-   * subjects never lag.
-   */
-  private static final int OLDEST_FORMAT = 6;
+  static final int FORMAT = 10;
 
   static final byte[] MESSAGES_FAMILY = "messages".getBytes(StandardCharsets.UTF_8);
 
@@ -87,6 +82,7 @@ final class Rows {
   static final byte GROUP = 'Q';
   static final byte CURSOR = 'U';
   static final byte SHEET = 'W';
+  static final byte REASON = 'Y';
   static final byte DEAD_LETTER = 'E';
   static final byte DEAD_CONTENT = 'F';
 
@@ -103,7 +99,7 @@ final class Rows {
   }
 
   /**
-   * @param subjects how many exist; {@link #NOT_COUNTED} if an earlier version wrote the row
+   * @param subjects how many exist
    */
   record Position(
       long term,
@@ -112,7 +108,7 @@ final class Rows {
       long lastSubjectNumber,
       ArchiveState archive,
       long subjects) {
-    static final long NOT_COUNTED = -1;
+
     static final Position START = new Position(0, -1, 0, 0, ArchiveState.NONE, 0);
 
     JournalPosition journalEnd() {
@@ -140,7 +136,7 @@ final class Rows {
     static Position of(byte[] value) {
       ByteBuffer in = ByteBuffer.wrap(value);
       int format = in.getInt();
-      if (format < OLDEST_FORMAT || format > FORMAT) {
+      if (format != FORMAT) {
         throw new IllegalStateException(
             String.format(
                 "the store has format %s, this version reads format %s; start it with the version"
@@ -159,7 +155,7 @@ final class Rows {
               in.getLong(),
               in.getLong(),
               in.getLong()),
-          in.hasRemaining() ? in.getLong() : NOT_COUNTED);
+          in.getLong());
     }
   }
 

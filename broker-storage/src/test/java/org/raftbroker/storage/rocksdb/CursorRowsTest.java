@@ -100,7 +100,7 @@ final class CursorRowsTest {
           rows.write(
               batch,
               ++logIndex,
-              new GroupChanges(Map.of(), cursors, Map.of(), endedEpochs, List.of()));
+              new GroupChanges(Map.of(), cursors, Map.of(), Map.of(), endedEpochs, List.of()));
       store.db.write(batch);
       written.run();
     }

@@ -8,6 +8,7 @@ import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -138,14 +139,6 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void thePreviousFormatIsRead() {
-    byte[] position = Rows.Position.START.value();
-    position[3] = 6;
-
-    assertThat(Rows.Position.of(position)).isEqualTo(Rows.Position.START);
-  }
-
-  @Test
   void aReadStartsAtTheNextMessageAndNeverLeavesItsSubject() {
     entry(store, 1).append(ORDERS, text("1")).reserve(ORDERS, 3).append(ORDERS, text("5")).write();
     entry(store, 2).append(INVOICES, text("other")).append(ORDERS, text("6")).write();
@@ -261,6 +254,38 @@ final class RocksShardStoreTest {
     entry(store, 2_000).expire(10).write();
 
     assertThat(store.view().key(ORDERS, "#a-1", 0)).isNull();
+  }
+
+  /** A key with '#' was forgotten when another subject used it, so a retry published twice. */
+  @Test
+  void everySubjectRemembersItsKeysWhateverTheirForm() {
+    long seed = new Random().nextLong();
+    Random random = new Random(seed);
+    List<Subject> subjects = List.of(ORDERS, INVOICES, new Subject("third"));
+    List<String> keys = List.of("#", "##", "#1", "#2", "#é", "#é1", "1", "é", "é1", "\0", "\0\0");
+    Map<List<Object>, KeyState> model = new HashMap<>();
+
+    for (long now = 1_000; now < 2_500; now++) {
+      Subject subject = subjects.get(random.nextInt(subjects.size()));
+      String key = keys.get(random.nextInt(keys.size()));
+      KeyState known = model.get(List.of(subject, key));
+      boolean isKnown = known != null && known.forgottenAtMillis() > now;
+      assertThat(store.view().key(subject, key, now))
+          .as("seed %d", seed)
+          .isEqualTo(isKnown ? known : null);
+      if (random.nextInt(8) == 0) {
+        entry(store, now).expire(3).write();
+        store.keys.forgetRecent();
+      } else if (!isKnown) {
+        KeyState state = new KeyState(now, 77, now + random.nextInt(1, 100));
+        entry(store, now).remember(subject, key, state).write();
+        model.put(List.of(subject, key), state);
+      }
+    }
+
+    entry(store, 9_000).expire(100).write();
+    assertThat(store.db.keys(store.db.rows, Rows.numbers(Rows.KEY), Rows.after(Rows.KEY)))
+        .isEmpty();
   }
 
   /**

@@ -1,0 +1,70 @@
+package org.raftbroker.group;
+
+import java.util.Arrays;
+
+/**
+ * The open ids of a cursor in rising order, each with its failures and due time. They share one
+ * array, because every replica decodes them for each entry that touches the cursor.
+ */
+final class OpenIds {
+  private static final int FIELDS = 3;
+  private static final long[] NONE = {};
+
+  private long[] fields = NONE;
+  private int size;
+
+  int size() {
+    return size;
+  }
+
+  long id(int index) {
+    return fields[FIELDS * index];
+  }
+
+  int failures(int index) {
+    return (int) fields[FIELDS * index + 1];
+  }
+
+  long dueMillis(int index) {
+    return fields[FIELDS * index + 2];
+  }
+
+  /** Returns the index of the first id that is at least this one; the size if there is none. */
+  int indexFrom(long id) {
+    int low = 0;
+    int high = size;
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      if (id(middle) < id) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low;
+  }
+
+  void insert(int index, long id, int failures, long dueMillis) {
+    if (FIELDS * size == fields.length) {
+      fields = Arrays.copyOf(fields, Math.max(FIELDS, 2 * fields.length));
+    }
+    int at = FIELDS * index;
+    System.arraycopy(fields, at, fields, at + FIELDS, FIELDS * size++ - at);
+    fields[at] = id;
+    fields[at + 1] = failures;
+    fields[at + 2] = dueMillis;
+  }
+
+  /** Removes the ids from one index up to another, which is excluded. */
+  void remove(int from, int to) {
+    System.arraycopy(fields, FIELDS * to, fields, FIELDS * from, FIELDS * (size - to));
+    size -= to - from;
+    if (4 * FIELDS * size < fields.length) {
+      fields = size == 0 ? NONE : Arrays.copyOf(fields, 2 * FIELDS * size);
+    }
+  }
+
+  int heapBytes() {
+    return Long.BYTES * fields.length;
+  }
+}

@@ -1,0 +1,72 @@
+package org.raftbroker.storage.rocksdb;
+
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.concurrent.ConcurrentHashMap;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * The settings of subjects. Each publish needs them, so they are in memory as far as they fit. Only
+ * the apply thread writes; any thread may read.
+ */
+final class SettingsRows {
+  /** Heap bytes of settings, their subject and their place in the map, without the name. */
+  private static final int SETTINGS_BYTES = 200;
+
+  private final SubjectRows subjects;
+  private final long maxBytes;
+  private final Map<Subject, SubjectSettings> known = new ConcurrentHashMap<>();
+
+  // Whether some settings, and some with a largest body, did not fit since the store was opened.
+  private volatile boolean lacksSettings;
+  private volatile boolean lacksBodyLimits;
+
+  // Only touched on the apply thread.
+  private long bytes;
+
+  /**
+   * @param maxBytes heap for settings
+   */
+  SettingsRows(SubjectRows subjects, long maxBytes) {
+    this.subjects = subjects;
+    this.maxBytes = maxBytes;
+  }
+
+  /** Returns a subject's settings. Reads the disk only if not all settings fit into memory. */
+  SubjectSettings get(Subject subject) {
+    SubjectSettings inMemory = known.get(subject);
+    if (inMemory != null) {
+      return inMemory;
+    }
+    SubjectState state = lacksSettings ? subjects.lagging(subject) : null;
+    byte[] row =
+        state == null ? null : subjects.db().get(Rows.numbers(Rows.SETTINGS, state.number()));
+    return row == null ? SubjectSettings.DEFAULT : Rows.settings(row);
+  }
+
+  /** Returns a subject's largest body, or 0 for none; empty if only the disk can tell. */
+  OptionalInt maxBodyBytesInMemory(Subject subject) {
+    SubjectSettings inMemory = known.get(subject);
+    if (inMemory != null) {
+      return OptionalInt.of(inMemory.maxBodyBytes());
+    }
+    return lacksBodyLimits ? OptionalInt.empty() : OptionalInt.of(0);
+  }
+
+  /** Records the settings that a subject's row has now. */
+  void remember(Subject subject, SubjectSettings settings) {
+    int taken = SETTINGS_BYTES + subject.name().length();
+    if (settings.equals(SubjectSettings.DEFAULT)) {
+      bytes -= known.remove(subject) == null ? 0 : taken;
+    } else if (known.containsKey(subject) || bytes + taken <= maxBytes) {
+      bytes += known.put(subject, settings) == null ? taken : 0;
+    } else {
+      lacksSettings = true;
+      if (settings.maxBodyBytes() != 0) {
+        lacksBodyLimits = true;
+      }
+    }
+  }
+}
