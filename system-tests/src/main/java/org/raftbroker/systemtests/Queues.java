@@ -73,6 +73,15 @@ public final class Queues implements Callable<Integer> {
       description = "Subjects for the last two figures.")
   private int manySubjects;
 
+  @Option(
+      names = "--failures",
+      paramLabel = "N",
+      converter = PositiveNumber.class,
+      showDefaultValue = CommandLine.Help.Visibility.NEVER,
+      description =
+          "Instead, fails so many messages of one group, and measures how that delays another. A million take five minutes.")
+  private int failures;
+
   @Option(names = "--help", usageHelp = true, description = "Prints this text.")
   boolean help;
 
@@ -110,7 +119,7 @@ public final class Queues implements Callable<Integer> {
         clients.add(BrokerClient.connect(nodes.toArray(String[]::new)));
         Collections.rotate(nodes, 1);
       }
-      passed = measure();
+      passed = failures > 0 ? new FailingGroup(cluster, clients, out).passes(failures) : measure();
     } finally {
       clients.forEach(BrokerClient::close);
       DirectoryTree.delete(directory);

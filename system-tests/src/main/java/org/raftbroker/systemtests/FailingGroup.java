@@ -1,0 +1,174 @@
+package org.raftbroker.systemtests;
+
+import com.google.protobuf.ByteString;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.client.MessageHandler;
+import org.raftbroker.client.Publisher;
+import org.raftbroker.client.Worker;
+import org.raftbroker.client.WorkerListener;
+import org.raftbroker.client.WorkerOptions;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+
+/**
+ * Fails every message of an unordered group once, as an outage behind its workers does. Meanwhile
+ * it measures the time from a publish to its handler in another group. The baseline has the same
+ * load with handlers that succeed, because any load delays others on a small machine.
+ */
+final class FailingGroup {
+  private static final ByteString BODY = ByteString.copyFromUtf8("x");
+  private static final String REASON = "the database is down".repeat(13);
+  private static final Duration BOUND = Duration.ofMinutes(2);
+  private static final int MESSAGES_A_SECOND = 5_000;
+  private static final int BASELINE_MESSAGES = 40 * MESSAGES_A_SECOND;
+
+  /**
+   * Nearly as many as may be unsettled in a subject, so that cursors become as large as they can.
+   */
+  private static final int MESSAGES_A_SUBJECT = 1_000;
+
+  private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  private final LocalCluster cluster;
+  private final List<BrokerClient> clients;
+  private final PrintStream out;
+  private final BlockingQueue<Long> arrivals = new LinkedBlockingQueue<>();
+  private int probes;
+
+  /**
+   * @param clients at least four
+   */
+  FailingGroup(LocalCluster cluster, List<BrokerClient> clients, PrintStream out) {
+    this.cluster = cluster;
+    this.clients = clients;
+    this.out = out;
+  }
+
+  /**
+   * Returns whether all nodes survive, also a restart, and the other group's p99 at most doubles.
+   */
+  boolean passes(int failures) throws InterruptedException, TimeoutException {
+    create("other", GroupSettings.newBuilder());
+    Worker other =
+        clients
+            .get(0)
+            .consume(WorkerOptions.of("other"), delivery -> arrivals.add(System.nanoTime()));
+    try {
+      var unused = beside("warm-up", BASELINE_MESSAGES / 2, delivery -> {});
+      double baseline = beside("succeeding", BASELINE_MESSAGES, delivery -> {});
+      double failing =
+          beside("failing", failures, delivery -> delivery.retry(Duration.ofHours(1), REASON));
+      boolean survives = allRun();
+      cluster.restart(cluster.killLeader(0));
+      cluster.awaitWhole();
+      long backlog = clients.get(0).groups().describe("failing").join().getBacklog();
+      survives &= allRun();
+      boolean passed = survives && failing <= 2 * baseline;
+      out.printf(
+          "all nodes run: %s; backlog after a restart of the leader: %,d; p99 is %.2f times the baseline (target 2): %s%n",
+          survives, backlog, failing / baseline, passed ? "PASS" : "FAIL");
+      return passed;
+    } finally {
+      other.close();
+    }
+  }
+
+  private boolean allRun() {
+    return IntStream.rangeClosed(1, cluster.size()).allMatch(n -> cluster.node(n).isRunning());
+  }
+
+  private void create(String group, GroupSettings.Builder settings) {
+    clients.get(0).groups().create(group, settings.addSubjects(group + ".>").build()).join();
+  }
+
+  /** Returns the other group's p99 in milliseconds, while a new group settles so many messages. */
+  private double beside(String group, int messages, MessageHandler handler)
+      throws InterruptedException, TimeoutException {
+    create(group, GroupSettings.newBuilder().setUnordered(true));
+    AtomicInteger settled = new AtomicInteger();
+    WorkerListener counter =
+        new WorkerListener() {
+          @Override
+          public void settled(
+              Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {
+            settled.addAndGet(refusal == null || repeated ? 1 : 0);
+          }
+        };
+    long beginNanos = System.nanoTime();
+    long deadlineNanos =
+        beginNanos + BOUND.plusSeconds(2L * messages / MESSAGES_A_SECOND).toNanos();
+    Worker worker =
+        clients
+            .get(1)
+            .consume(WorkerOptions.of(group).withConcurrency(1_000).listenedToBy(counter), handler);
+    CompletableFuture<Void> published = CompletableFuture.runAsync(() -> publish(group, messages));
+    double[] millis =
+        probeWhile(() -> settled.get() < messages && System.nanoTime() - deadlineNanos < 0);
+    worker.close();
+    published.join();
+    if (settled.get() < messages) {
+      throw new TimeoutException(
+          "%s settled only %s of %s messages".formatted(group, settled, messages));
+    }
+    double p99 = millis[millis.length * 99 / 100];
+    out.printf(
+        "%s: %,d messages in %.0f s; another group: p50 %.1f ms, p99 %.1f ms, longest %.0f ms%n",
+        group,
+        messages,
+        (System.nanoTime() - beginNanos) / 1e9,
+        millis[millis.length / 2],
+        p99,
+        millis[millis.length - 1]);
+    return p99;
+  }
+
+  /** Publishes at an even rate, on all subjects in turn: each step then has a cursor of its own. */
+  private void publish(String group, int messages) {
+    int subjects = (messages + MESSAGES_A_SUBJECT - 1) / MESSAGES_A_SUBJECT;
+    long beginNanos = System.nanoTime();
+    try (Publisher publisher = clients.get(2).publisher()) {
+      for (int i = 0; i < messages; i++) {
+        if (i % 50 == 0) {
+          LockSupport.parkNanos(
+              beginNanos + TimeUnit.SECONDS.toNanos(i) / MESSAGES_A_SECOND - System.nanoTime());
+        }
+        var unused = publisher.publish(group + "." + i % subjects, BODY);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException("publishing was interrupted", e);
+    }
+  }
+
+  /** Returns the sorted times from a publish to its handler, in milliseconds. */
+  private double[] probeWhile(BooleanSupplier lasts) throws InterruptedException, TimeoutException {
+    List<Double> millis = new ArrayList<>();
+    do {
+      long beginNanos = System.nanoTime();
+      clients.get(3).publish("other." + probes++ % 100, BODY).join();
+      Long arrivedNanos = arrivals.poll(BOUND.toSeconds(), TimeUnit.SECONDS);
+      if (arrivedNanos == null) {
+        throw new TimeoutException("no message of the other group arrived");
+      }
+      millis.add((arrivedNanos - beginNanos) / 1e6);
+      LockSupport.parkNanos(beginNanos + PROBE_NANOS - System.nanoTime());
+    } while (lasts.getAsBoolean());
+    return millis.stream().mapToDouble(Double::doubleValue).sorted().toArray();
+  }
+}
