@@ -179,11 +179,12 @@ public final class Cursor {
 
   /** Returns the value of its row. Ids and times are differences, because neighbours are close. */
   public byte[] encode() {
-    byte[] row = new byte[MAX_NUMBER_BYTES * (2 + 3 * open.size())];
+    byte[] row = new byte[MAX_NUMBER_BYTES * (3 + 3 * open.size())];
     CodedOutputStream out = CodedOutputStream.newInstance(row);
     try {
       out.writeInt64NoTag(passedId);
       out.writeInt64NoTag(stoppedId);
+      out.writeInt32NoTag(open.size());
       for (int i = 0; i < open.size(); i++) {
         out.writeInt64NoTag(open.id(i) - (i == 0 ? 0 : open.id(i - 1)));
         out.writeInt32NoTag(open.failures(i));
@@ -206,6 +207,7 @@ public final class Cursor {
       cursor.started = true;
       cursor.passedId = in.readInt64();
       cursor.stoppedId = in.readInt64();
+      cursor.open.reserve(in.readInt32());
       long id = 0;
       long dueMillis = 0;
       while (!in.isAtEnd()) {

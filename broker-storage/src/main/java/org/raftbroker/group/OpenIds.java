@@ -13,6 +13,13 @@ final class OpenIds {
   private long[] fields = NONE;
   private int size;
 
+  /** Makes room for so many ids at once. */
+  void reserve(int capacity) {
+    if (FIELDS * capacity > fields.length) {
+      fields = Arrays.copyOf(fields, FIELDS * capacity);
+    }
+  }
+
   int size() {
     return size;
   }
@@ -46,7 +53,7 @@ final class OpenIds {
 
   void insert(int index, long id, int failures, long dueMillis) {
     if (FIELDS * size == fields.length) {
-      fields = Arrays.copyOf(fields, Math.max(FIELDS, 2 * fields.length));
+      reserve(size + 1 + size / 4);
     }
     int at = FIELDS * index;
     System.arraycopy(fields, at, fields, at + FIELDS, FIELDS * size++ - at);

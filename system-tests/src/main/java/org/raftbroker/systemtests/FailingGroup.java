@@ -77,11 +77,11 @@ final class FailingGroup {
       boolean survives = allRun();
       cluster.restart(cluster.killLeader(0));
       cluster.awaitWhole();
-      long backlog = clients.get(0).groups().describe("failing").join().getBacklog();
-      survives &= allRun();
+      long backlog = countedBacklog();
+      survives &= allRun() && backlog == failures;
       boolean passed = survives && failing <= 2 * baseline;
       out.printf(
-          "all nodes run: %s; backlog after a restart of the leader: %,d; p99 is %.2f times the baseline (target 2): %s%n",
+          "all nodes and messages survive: %s; backlog after a restart of the leader: %,d; p99 is %.2f times the baseline (target 2): %s%n",
           survives, backlog, failing / baseline, passed ? "PASS" : "FAIL");
       return passed;
     } finally {
@@ -89,8 +89,29 @@ final class FailingGroup {
     }
   }
 
+  /** Waits until the new leader has read all cursors. */
+  private long countedBacklog() throws TimeoutException {
+    for (long endNanos = System.nanoTime() + BOUND.toNanos(); System.nanoTime() - endNanos < 0; ) {
+      var described = clients.get(0).groups().describe("failing").join();
+      if (described.getCountedAtMillis() > 0) {
+        return described.getBacklog();
+      }
+    }
+    throw new TimeoutException("the backlog was not counted");
+  }
+
   private boolean allRun() {
     return IntStream.rangeClosed(1, cluster.size()).allMatch(n -> cluster.node(n).isRunning());
+  }
+
+  private Duration processorTime() {
+    return IntStream.rangeClosed(1, cluster.size())
+        .mapToObj(
+            n ->
+                ProcessHandle.of(cluster.node(n).pid())
+                    .flatMap(node -> node.info().totalCpuDuration())
+                    .orElse(Duration.ZERO))
+        .reduce(Duration.ZERO, Duration::plus);
   }
 
   private void create(String group, GroupSettings.Builder settings) {
@@ -111,6 +132,7 @@ final class FailingGroup {
           }
         };
     long beginNanos = System.nanoTime();
+    Duration processorBefore = processorTime();
     long deadlineNanos =
         beginNanos + BOUND.plusSeconds(2L * messages / MESSAGES_A_SECOND).toNanos();
     Worker worker =
@@ -128,10 +150,11 @@ final class FailingGroup {
     }
     double p99 = millis[millis.length * 99 / 100];
     out.printf(
-        "%s: %,d messages in %.0f s; another group: p50 %.1f ms, p99 %.1f ms, longest %.0f ms%n",
+        "%s: %,d messages in %.0f s, %d microseconds of the nodes' processors each; another group: p50 %.1f ms, p99 %.1f ms, longest %.0f ms%n",
         group,
         messages,
         (System.nanoTime() - beginNanos) / 1e9,
+        processorTime().minus(processorBefore).dividedBy(messages).toNanos() / 1_000,
         millis[millis.length / 2],
         p99,
         millis[millis.length - 1]);

@@ -36,6 +36,18 @@ final class Agenda {
   /** Subjects that one step of a sweep reads, at most: about a millisecond. */
   private static final int PAGE = 256;
 
+  /** Open ids of a cursor that costs several times as much to read and write as a message. */
+  private static final int LARGE_CURSOR_BYTES = 1024;
+
+  /**
+   * How many bytes of large cursors may be read in each tick: twenty of the largest. Beyond that,
+   * their messages wait for a sweep, and then share one read and one write of their cursor.
+   */
+  private static final long READ_BYTES_A_TICK = 512 * 1024;
+
+  /** A burst may use what a second allows. */
+  private static final long MAX_READABLE_BYTES = READ_BYTES_A_TICK * 1_000 / Dispatcher.TICK_MILLIS;
+
   /** Sorts after every character of a subject. */
   private static final String LAST_CHARACTER = Character.toString(Character.MAX_CODE_POINT);
 
@@ -57,6 +69,7 @@ final class Agenda {
   private int queued;
   private long extraBytes;
   private long waitingExtraBytes;
+  private long readableBytes = MAX_READABLE_BYTES;
 
   // When the first of the waiting lanes without room is due.
   private long sweepMillis = Long.MAX_VALUE;
@@ -91,11 +104,23 @@ final class Agenda {
 
   /** Records that a subject has messages up to an id. */
   void published(Subject subject, long id, long nowMillis) {
-    if (lanes.containsKey(subject) || hasRoomOrSweeps(subject)) {
-      Lane lane = lane(subject);
-      lane.head = Math.max(lane.head, id);
-      place(lane, nowMillis);
+    Lane lane = lanes.get(subject);
+    if (lane == null) {
+      if (!hasRoomOrSweeps(subject)) {
+        return;
+      }
+      lane = lane(subject);
+      if (lane.cursor.openBytes() >= LARGE_CURSOR_BYTES) {
+        if (readableBytes <= 0) {
+          drop(lane);
+          sweepRangeOf(subject);
+          return;
+        }
+        readableBytes -= lane.cursor.openBytes();
+      }
     }
+    lane.head = Math.max(lane.head, id);
+    place(lane, nowMillis);
   }
 
   /**
@@ -262,6 +287,7 @@ final class Agenda {
 
   /** Puts the lanes that are due in line, and obeys a limit that has fallen. */
   void tick(long nowMillis) {
+    readableBytes = Math.min(MAX_READABLE_BYTES, readableBytes + READ_BYTES_A_TICK);
     while (!waiting.isEmpty()
         && waiting.first().wakeMillis <= nowMillis
         && queued < limit.getAsInt()) {
@@ -353,7 +379,7 @@ final class Agenda {
   /** Reads the next page of a sweep that has room. Returns false if there is none. */
   boolean sweepOn(long nowMillis) {
     String prefix =
-        queued >= limit.getAsInt() || isHeavy()
+        queued >= limit.getAsInt() || isHeavy() || readableBytes <= 0
             ? null
             : sweeps.keySet().stream()
                 .filter(each -> !isCrowded(shareOf(each)))
@@ -371,6 +397,7 @@ final class Agenda {
             sweep.afterName,
             Math.min(PAGE, limit.getAsInt()),
             Math.min(Unsettled.PAGE_BYTES, maxExtraBytes.getAsLong() / 8));
+    readableBytes -= page.openBytes();
     String lastName = admit(prefix, page, nowMillis);
     if (lastName != null) {
       sweep.afterName = lastName;

@@ -20,10 +20,13 @@ record Unsettled(Subject subject, SubjectState state, Cursor cursor) {
   /** The heap of ten cursors of the largest size. */
   static final long PAGE_BYTES = 256 * 1024;
 
+  private static final int FIRST_NAMES = 16;
+
   /**
    * @param lastName the name after which the next page begins; null if this is the last page
+   * @param openBytes the heap of the open ids in all cursors that were read
    */
-  record Page(List<Unsettled> subjects, @Nullable String lastName) {}
+  record Page(List<Unsettled> subjects, @Nullable String lastName, long openBytes) {}
 
   /**
    * Examines the next {@code limit} names with a prefix. Reads the disk.
@@ -32,24 +35,37 @@ record Unsettled(Subject subject, SubjectState state, Cursor cursor) {
    */
   static Page page(
       ShardReader reader, Group group, String prefix, String afterName, int limit, long maxBytes) {
-    List<KnownSubject> names = reader.subjects(prefix, afterName, limit);
     List<Unsettled> found = new ArrayList<>();
     long bytes = 0;
-    for (KnownSubject known : names) {
-      if (group.covers(known.subject())) {
-        var candidate =
-            new Unsettled(known.subject(), known.state(), reader.cursor(group, known.subject()));
-        if (candidate.cursor.isStopped()
-            || (candidate.from(1) > 0 && !candidate.endsBeforeStart(reader, group))) {
-          found.add(candidate);
+    String lastName = afterName;
+    // In growing parts, because large cursors end the page after a few names.
+    for (int examined = 0; examined < limit; ) {
+      int wanted = Math.min(limit - examined, Math.max(FIRST_NAMES, examined));
+      List<KnownSubject> names = reader.subjects(prefix, lastName, wanted);
+      for (KnownSubject known : names) {
+        lastName = known.subject().name();
+        if (group.covers(known.subject())) {
+          var candidate =
+              new Unsettled(known.subject(), known.state(), reader.cursor(group, known.subject()));
+          if (candidate.mayHaveWork(reader, group)) {
+            found.add(candidate);
+          }
+          bytes += candidate.cursor.openBytes();
         }
-        bytes += candidate.cursor.openBytes();
         if (bytes >= maxBytes) {
-          return new Page(found, known.subject().name());
+          return new Page(found, lastName, bytes);
         }
       }
+      if (names.size() < wanted) {
+        return new Page(found, null, bytes);
+      }
+      examined += wanted;
     }
-    return new Page(found, names.size() < limit ? null : names.get(limit - 1).subject().name());
+    return new Page(found, lastName, bytes);
+  }
+
+  private boolean mayHaveWork(ShardReader reader, Group group) {
+    return cursor.isStopped() || (from(1) > 0 && !endsBeforeStart(reader, group));
   }
 
   /** Returns how many ids from this one up to the last message are neither settled nor removed. */
