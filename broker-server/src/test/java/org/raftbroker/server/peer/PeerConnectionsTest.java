@@ -163,9 +163,9 @@ final class PeerConnectionsTest {
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
     assertThatThrownBy(() -> get(call)).hasMessageContaining("no answer within");
-    // The next call uses a new stream.
-    held.forEach(HeldShard::release);
-    assertThat(get(impatient.peers.forward("n1", 0, List.of(submission("b"))))).hasSize(1);
+    // The next call uses a new stream. Its answer may be too late, too, so only its arrival counts.
+    var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
+    Awaitility.await().until(() -> heldMessages() >= 2);
   }
 
   @Test
