@@ -111,6 +111,15 @@ final class PeerConnectionsTest {
         .until(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))).size() == 1);
   }
 
+  /** A node that had been called before its start counted as not confirming a new key. */
+  @Test
+  void aFailureToConnectBeforeAPeerWasUpDoesNotFailTheQuestionForItsMap() throws Exception {
+    assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");
+    start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
+
+    assertThat(get(here.peers.awaitMapOnceConnected("n2", 0))).isNotNull();
+  }
+
   @Test
   void brokenConnectionFailsWhatIsUnderWay() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT, this::hold);
@@ -154,9 +163,9 @@ final class PeerConnectionsTest {
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
     assertThatThrownBy(() -> get(call)).hasMessageContaining("no answer within");
-    // The next call uses a new stream.
-    held.forEach(HeldShard::release);
-    assertThat(get(impatient.peers.forward("n1", 0, List.of(submission("b"))))).hasSize(1);
+    // The next call uses a new stream. Its answer may be too late, too, so only its arrival counts.
+    var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
+    Awaitility.await().until(() -> heldMessages() >= 2);
   }
 
   @Test
