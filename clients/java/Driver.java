@@ -60,7 +60,7 @@ final class Driver {
         subscriber = new Thread(() -> receive(words[1], Long.parseLong(words[2])));
         subscriber.start();
       }
-      case "consume" -> consume(words[1], Integer.parseInt(words[2]));
+      case "consume" -> consume(words[1], Integer.parseInt(words[2]), Long.parseLong(words[3]));
       case "ungroup" -> client.groups().delete(words[1]).join();
       case "unsubscribe" -> {
         subscriber.interrupt();
@@ -85,6 +85,8 @@ final class Driver {
                   .build());
       case "cancel" -> client.publish(subject, ByteString.EMPTY).cancel(true);
       case "stream" -> stream(subject, Integer.parseInt(words[2]));
+      case "pipe" -> pipe(subject, words[2]);
+      case "awkward" -> awkward(subject);
       case "fetch" ->
           client
               .fetch(subject, Long.parseLong(words[2]))
@@ -140,6 +142,28 @@ final class Driver {
     }
   }
 
+  private long pipe(String subject, String body) throws InterruptedException {
+    try (Publisher publisher = client.publisher()) {
+      return publisher.publish(subject, ByteString.copyFromUtf8(body)).join();
+    }
+  }
+
+  private String awkward(String subject) {
+    String half = "" + Character.MIN_SURROGATE;
+    var valid = PublishRequest.newBuilder().setSubject(subject);
+    for (var message :
+        List.of(valid.clone().setIdempotencyKey(half), valid.putHeaders("h", half))) {
+      try {
+        return "accepted " + client.publish(message.build()).join();
+      } catch (IllegalArgumentException refused) {
+        System.err.println(refused.getMessage());
+      }
+    }
+    var text = ByteString.copyFromUtf8("abcd");
+    client.publish(valid.setBody(text).putHeaders("h", "v").build()).join();
+    return "ok";
+  }
+
   private String append(String subject, long lastId, long millis) throws InterruptedException {
     PublishRequest request =
         PublishRequest.newBuilder()
@@ -167,7 +191,8 @@ final class Driver {
     }
   }
 
-  private void consume(String group, int concurrency) throws InterruptedException {
+  private void consume(String group, int concurrency, long drainMillis)
+      throws InterruptedException {
     WorkerListener listener =
         new WorkerListener() {
           @Override
@@ -176,7 +201,11 @@ final class Driver {
           }
         };
     var options = WorkerOptions.of(group).withConcurrency(concurrency).listenedToBy(listener);
-    client.consume(options, delivery -> handle(group, delivery)).await();
+    client
+        .consume(
+            options.withDrainTimeout(Duration.ofMillis(drainMillis)),
+            delivery -> handle(group, delivery))
+        .await();
   }
 
   private void handle(String group, Delivery delivery) throws InterruptedException {
@@ -200,6 +229,10 @@ final class Driver {
       }
       case "hold" -> {
         delivery.extend(Duration.ofMinutes(1));
+        first(group, StartAt.earliest());
+      }
+      case "close" -> {
+        new Thread(client::close).start();
         first(group, StartAt.earliest());
       }
       case "hang" -> {

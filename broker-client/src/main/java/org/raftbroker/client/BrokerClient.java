@@ -38,6 +38,9 @@ import org.raftbroker.proto.PublishResponse;
  * of several nodes: if a node fails, its calls are repeated at the next one. Failed calls throw, or
  * complete their future with, {@link BrokerClientException}. Cancelling a future ends its call.
  *
+ * <p>Callbacks of futures run on threads that the client does not need, so they may block and call
+ * the client. Those of different futures may run at the same time, and in any order.
+ *
  * <p>Until a node has answered once, a call fails as soon as no address accepts a connection.
  * Later, calls wait for the nodes to return.
  *
@@ -55,10 +58,15 @@ public final class BrokerClient implements AutoCloseable {
   /** Above every limit that a node can have, so that the largest message is readable. */
   private static final int MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
-  /** How often an idle connection is probed, to notice that the other machine has disappeared. */
-  private static final Duration KEEPALIVE = Duration.ofSeconds(20);
+  /** A connection that has been silent this long is pinged. gRPC allows nothing shorter. */
+  private static final Duration KEEPALIVE = Duration.ofSeconds(10);
 
-  private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
+
+  /** If a name has several addresses, a new connection must not always choose the same one. */
+  private static final Map<String, ?> ANY_ADDRESS =
+      Map.of(
+          "loadBalancingConfig", List.of(Map.of("pick_first", Map.of("shuffleAddressList", true))));
 
   private final Nodes nodes;
   private final Times times;
@@ -66,6 +74,7 @@ public final class BrokerClient implements AutoCloseable {
   private final Set<Publisher> publishers;
   private final Set<Worker> workers;
   private final OwnKeys keys = new OwnKeys();
+  private final Callbacks callbacks = new Callbacks();
 
   // One thread. It starts repeated attempts, owns the publishers' streams and runs workers' timers.
   private final ScheduledExecutorService thread;
@@ -106,6 +115,14 @@ public final class BrokerClient implements AutoCloseable {
   }
 
   /**
+   * Returns this client with another {@link Builder#attemptTimeout}. Closing either closes both.
+   */
+  public BrokerClient withAttemptTimeout(Duration attemptTimeout) {
+    return new BrokerClient(
+        nodes, times.withAttemptTimeout(attemptTimeout), inject, publishers, workers, thread);
+  }
+
+  /**
    * Adds nodes. They are tried after the nodes known so far.
    *
    * @param addresses {@code host:port}; addresses that are already known are ignored
@@ -127,9 +144,10 @@ public final class BrokerClient implements AutoCloseable {
    *
    * @return the message's id; if the request's {@code expected_last_id} is not the subject's head,
    *     fails with {@code UNEXPECTED_LAST_ID} and {@link BrokerClientException#lastId}
+   * @throws IllegalArgumentException if a text of the message has a lone surrogate
    */
   public CompletableFuture<Long> publish(PublishRequest message) {
-    PublishRequest keyed = keys.keyed(inject.apply(message));
+    PublishRequest keyed = keys.keyed(Texts.checked(inject.apply(message)));
     return UnaryCall.map(
         call(nodes::toPublishAt, BrokerGrpc.getPublishMethod(), keyed, Repeatable.ALWAYS),
         this::published);
@@ -142,7 +160,8 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Returns a stream for many publishes. The caller closes it. */
   public Publisher publisher() {
-    Publisher publisher = new Publisher(nodes, thread, times, inject, publishers::remove);
+    Publisher publisher =
+        new Publisher(nodes, thread, times, callbacks, inject, publishers::remove);
     publishers.add(publisher);
     return publisher;
   }
@@ -198,7 +217,7 @@ public final class BrokerClient implements AutoCloseable {
   public CompletableFuture<BroadcastResponse> broadcast(PublishRequest message) {
     return call(
         BrokerGrpc.getBroadcastMethod(),
-        inject.apply(message),
+        Texts.checked(inject.apply(message)),
         Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
   }
 
@@ -236,7 +255,7 @@ public final class BrokerClient implements AutoCloseable {
     CompletableFuture<A> answer = new CompletableFuture<>();
     Search search = new Search(nodes, times);
     new UnaryCall<>(nodes, node, thread, method, request, repeatable, search, answer).attempt();
-    return answer;
+    return callbacks.handOver(answer);
   }
 
   /**
@@ -250,11 +269,15 @@ public final class BrokerClient implements AutoCloseable {
     return nodes.channel(node);
   }
 
-  /** Cancels all calls. Close publishers and workers first: they wait for their answers. */
+  /**
+   * Drains the workers and waits for them, then cancels all calls. Close publishers first: they
+   * wait for their answers. A handler must not call this, because it would wait for itself.
+   */
   @Override
   public void close() {
+    workers.forEach(Worker::drain);
+    workers.forEach(Worker::close);
     publishers.forEach(Publisher::abort);
-    workers.forEach(Worker::abort);
     nodes.close();
     thread.shutdown();
   }
@@ -317,9 +340,10 @@ public final class BrokerClient implements AutoCloseable {
       return this;
     }
 
-    /** Sets what receives events for metrics and logs, on any thread. It must not block. */
+    /** Sets what receives events for metrics and logs, in order and on a thread of its own. */
     public Builder observe(Consumer<ClientEvent> observer) {
-      this.observer = observer;
+      Notifications notifications = new Notifications("observer");
+      this.observer = event -> notifications.post(() -> observer.accept(event));
       return this;
     }
 
@@ -346,7 +370,8 @@ public final class BrokerClient implements AutoCloseable {
 
     /**
      * Sets how long a node may take to answer before the next node is tried; default 5 s, and never
-     * more than the node's share of the timeout.
+     * more than the node's share of the timeout. A request gets 4 s more for each MiB, and the time
+     * doubles after each attempt that was too short.
      */
     public Builder attemptTimeout(Duration attemptTimeout) {
       this.attemptTimeout = attemptTimeout;
@@ -371,12 +396,7 @@ public final class BrokerClient implements AutoCloseable {
           inject,
           ConcurrentHashMap.newKeySet(),
           ConcurrentHashMap.newKeySet(),
-          Executors.newSingleThreadScheduledExecutor(
-              task -> {
-                Thread daemon = new Thread(task, "raftbroker-client");
-                daemon.setDaemon(true);
-                return daemon;
-              }));
+          Executors.newSingleThreadScheduledExecutor(new Daemons("client")));
     }
 
     private ManagedChannel connect(String address) {
@@ -387,6 +407,7 @@ public final class BrokerClient implements AutoCloseable {
           .directExecutor()
           // The client repeats calls itself, because it knows the other nodes.
           .disableRetry()
+          .defaultServiceConfig(ANY_ADDRESS)
           .maxInboundMessageSize(MAX_ANSWER_BYTES)
           .keepAliveTime(KEEPALIVE.toSeconds(), TimeUnit.SECONDS)
           .keepAliveTimeout(KEEPALIVE_TIMEOUT.toSeconds(), TimeUnit.SECONDS)

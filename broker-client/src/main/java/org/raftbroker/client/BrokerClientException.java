@@ -12,6 +12,7 @@ import java.net.ConnectException;
 import java.net.NoRouteToHostException;
 import java.net.UnknownHostException;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import javax.net.ssl.SSLHandshakeException;
@@ -57,12 +58,14 @@ public final class BrokerClientException extends RuntimeException {
         failure instanceof StatusRuntimeException known
             ? known
             : Status.fromThrowable(failure).asRuntimeException();
-    String description = e.getStatus().getDescription();
+    String description = Objects.requireNonNullElse(e.getStatus().getDescription(), "");
+    // A proxy that loses its node resets the stream, which gRPC reports as INTERNAL.
+    boolean reset = e.getStatus().getCode() == Code.INTERNAL && description.contains("RST_STREAM");
     return new BrokerClientException(
         node + ": " + e.getMessage(),
-        e.getStatus().getCode(),
+        reset ? Code.UNAVAILABLE : e.getStatus().getCode(),
         node,
-        description == null ? "" : description,
+        description,
         StatusProto.fromThrowable(e),
         e);
   }

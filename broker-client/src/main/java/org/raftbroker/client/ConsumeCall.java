@@ -18,8 +18,11 @@ import org.raftbroker.proto.Settlement;
  * without flow control, because the worker's concurrency bounds what the node sends.
  */
 final class ConsumeCall {
-  /** Nodes send a status every 2 s. */
-  private static final Duration LONGEST_SILENCE = Duration.ofSeconds(6);
+  /**
+   * Nodes send a status every 2 s, but a large message on a slow link takes longer. Keepalive,
+   * which sees single bytes, ends a dead connection sooner.
+   */
+  private static final Duration LONGEST_SILENCE = Duration.ofSeconds(25);
 
   /** Fits the largest request of a node, even with the longest subjects and reasons. */
   private static final int MAX_FRAME_SETTLEMENTS = 1000;
@@ -64,10 +67,10 @@ final class ConsumeCall {
     return node;
   }
 
-  /** Records that a frame has arrived. */
-  void heard() {
+  /** Records that a frame has arrived. The next one may take at least the client's timeout. */
+  void heard(Duration timeout) {
     answered = true;
-    deadlineNanos = System.nanoTime() + LONGEST_SILENCE.toNanos();
+    deadlineNanos = System.nanoTime() + Math.max(LONGEST_SILENCE.toNanos(), timeout.toNanos());
   }
 
   boolean hasAnswered() {

@@ -1,10 +1,8 @@
 package org.raftbroker.client;
 
-import io.grpc.Channel;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
-import java.lang.System.Logger.Level;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -21,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 final class Nodes implements AutoCloseable {
   // In the order in which to try them: a node that fails becomes the last one.
   private final List<String> addresses;
-  private final Function<String, ManagedChannel> connect;
-  private final Map<String, ManagedChannel> channels = new HashMap<>();
+  private final Function<String, Connection> connect;
+  private final Map<String, Connection> connections = new HashMap<>();
   private final Consumer<ClientEvent> observer;
   private volatile boolean answered;
   private @Nullable String leader;
@@ -33,7 +31,7 @@ final class Nodes implements AutoCloseable {
       Function<String, ManagedChannel> connect,
       Consumer<ClientEvent> observer) {
     this.addresses = new ArrayList<>(addresses);
-    this.connect = connect;
+    this.connect = connect.andThen(Connection::new);
     this.observer = observer;
   }
 
@@ -48,16 +46,12 @@ final class Nodes implements AutoCloseable {
     if (failure == null || !failure.reason().isEmpty()) {
       answered = true;
     }
-    try {
-      observer.accept(event);
-    } catch (RuntimeException e) {
-      System.getLogger(BrokerClient.class.getName()).log(Level.ERROR, "the observer failed", e);
-    }
+    observer.accept(event);
   }
 
   /** Ends gRPC's own pauses between connection attempts, which grow to two minutes. */
   synchronized void reconnect() {
-    channels.values().forEach(ManagedChannel::resetConnectBackoff);
+    connections.values().forEach(connection -> connection.channel().resetConnectBackoff());
   }
 
   synchronized int count() {
@@ -89,37 +83,43 @@ final class Nodes implements AutoCloseable {
       return false;
     }
     // If it is not connected yet, this connects it, and a later answer names it again.
-    boolean connected =
-        channels.computeIfAbsent(named, connect).getState(true) == ConnectivityState.READY;
+    boolean connected = channel(named).getState(true) == ConnectivityState.READY;
     if (connected) {
       leader = named;
     }
     return connected;
   }
 
-  /** Tries all other nodes before this one. */
-  synchronized void failed(String node) {
-    if (node.equals(leader)) {
-      leader = null;
+  /** Tries all other nodes before this one, and then this one on a new connection. */
+  void failed(String node) {
+    Connection used;
+    synchronized (this) {
+      if (node.equals(leader)) {
+        leader = null;
+      }
+      if (addresses.remove(node)) {
+        addresses.add(node);
+      }
+      used = connections.get(node);
     }
-    if (addresses.remove(node)) {
-      addresses.add(node);
+    if (used != null) {
+      used.renew();
     }
   }
 
   /** Returns the channel to a node. Fails with {@code CANCELLED} if the client is closed. */
-  synchronized Channel channel(String node) {
+  synchronized ManagedChannel channel(String node) {
     if (closed) {
       throw BrokerClientException.of(
           Status.CANCELLED.withDescription("the client is closed").asRuntimeException(), node);
     }
-    return channels.computeIfAbsent(node, connect);
+    return connections.computeIfAbsent(node, connect).channel();
   }
 
   /** Cancels all calls. */
   @Override
   public synchronized void close() {
     closed = true;
-    channels.values().forEach(ManagedChannel::shutdownNow);
+    connections.values().forEach(connection -> connection.channel().shutdownNow());
   }
 }

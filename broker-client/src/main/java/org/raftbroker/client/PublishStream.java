@@ -237,7 +237,8 @@ final class PublishStream {
     Attempt silent = attempt;
     if (silent != null
         && !unanswered.isEmpty()
-        && now - lastProgressNanos > attemptTimeout.toNanos()) {
+        && now - lastProgressNanos
+            > rounds.allowance(attemptTimeout, silent.largestFrameBytes).toNanos()) {
       silent.cancel("no answer in time");
       onBroken(
           silent,
@@ -290,6 +291,7 @@ final class PublishStream {
   private final class Attempt implements StreamObserver<PublishStreamResponse> {
     private final String node;
     private final StreamObserver<PublishStreamRequest> requests;
+    private int largestFrameBytes;
     private boolean ended;
 
     Attempt(String node) {
@@ -307,7 +309,7 @@ final class PublishStream {
       for (PendingPublish message : messages) {
         if (frame.getMessagesCount() == MAX_FRAME_MESSAGES
             || (frame.getMessagesCount() > 0 && bytes + message.bodyBytes() > MAX_FRAME_BYTES)) {
-          requests.onNext(frame.build());
+          write(frame.build());
           frame.clear();
           bytes = 0;
         }
@@ -315,8 +317,13 @@ final class PublishStream {
         bytes += message.bodyBytes();
       }
       if (frame.getMessagesCount() > 0) {
-        requests.onNext(frame.build());
+        write(frame.build());
       }
+    }
+
+    private void write(PublishStreamRequest frame) {
+      largestFrameBytes = Math.max(largestFrameBytes, frame.getSerializedSize());
+      requests.onNext(frame);
     }
 
     /** Sends nothing more; the node still answers what it has received. */

@@ -1,7 +1,10 @@
 package org.raftbroker.client;
 
 import com.google.protobuf.ByteString;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -26,11 +29,14 @@ public final class Publisher implements AutoCloseable {
 
   private final PublishStream stream;
   private final Times times;
+  private final Callbacks callbacks;
   private final UnaryOperator<PublishRequest> inject;
   private final Consumer<Publisher> onClose;
   private final OwnKeys keys = new OwnKeys();
 
   // Guarded by this.
+  // The callers' futures, from the oldest one that may be incomplete.
+  private final Deque<CompletableFuture<Long>> ids = new ArrayDeque<>();
   private int unanswered;
   private long unansweredBytes;
   private boolean closed;
@@ -39,10 +45,12 @@ public final class Publisher implements AutoCloseable {
       Nodes nodes,
       ScheduledExecutorService thread,
       Times times,
+      Callbacks callbacks,
       UnaryOperator<PublishRequest> inject,
       Consumer<Publisher> onClose) {
     this.stream = new PublishStream(nodes, thread, times.attemptTimeout());
     this.times = times;
+    this.callbacks = callbacks;
     this.inject = inject;
     this.onClose = onClose;
   }
@@ -54,17 +62,15 @@ public final class Publisher implements AutoCloseable {
   }
 
   /**
-   * Publishes one message. Blocks while 10,000 messages or 16 MiB are unanswered. Therefore, do not
-   * call it from a callback of an earlier message's future, unless the callback has its own
-   * executor.
+   * Publishes one message. Blocks while 10,000 messages or 16 MiB are unanswered.
    *
    * @return the message's id; fails with {@link BrokerClientException} if a node refuses the
    *     message or none answers in time. Without an answer, the message may or may not have been
    *     published
+   * @throws IllegalArgumentException if a text of the message has a lone surrogate
    */
   public CompletableFuture<Long> publish(PublishRequest message) throws InterruptedException {
-    PublishRequest request = inject.apply(message);
-    PendingPublish pending;
+    PublishRequest request = Texts.checked(inject.apply(message));
     synchronized (this) {
       long bytes = message.getBody().size();
       while (!closed
@@ -75,57 +81,58 @@ public final class Publisher implements AutoCloseable {
       if (closed) {
         throw new IllegalStateException("the publisher is closed");
       }
-      pending = new PendingPublish(keys.keyed(request), System.nanoTime(), times);
+      PendingPublish pending = new PendingPublish(keys.keyed(request), System.nanoTime(), times);
       unanswered++;
       unansweredBytes += bytes;
+      var unused = pending.id().whenComplete((id, failure) -> answered(pending));
+      CompletableFuture<Long> id = callbacks.handOver(pending.id());
+      while (!ids.isEmpty() && ids.peek().isDone()) {
+        ids.remove();
+      }
+      ids.add(id);
       // Under the lock, so that messages are sent in the order of the calls.
       stream.send(pending);
+      return id;
     }
-    var unused = pending.id().whenComplete((id, failure) -> answered(pending));
-    return pending.id();
   }
 
   /** Waits until all messages published so far are answered or have failed. */
-  public synchronized void flush() throws InterruptedException {
-    while (unanswered > 0) {
-      wait();
+  public void flush() throws InterruptedException {
+    awaitAnswers(Long.MAX_VALUE);
+  }
+
+  private void awaitAnswers(long nanos) throws InterruptedException {
+    CompletableFuture<?>[] open;
+    synchronized (this) {
+      open = ids.toArray(CompletableFuture<?>[]::new);
     }
+    CountDownLatch answered = new CountDownLatch(1);
+    var unused = CompletableFuture.allOf(open).whenComplete((all, failure) -> answered.countDown());
+    var unusedInTime = answered.await(nanos, TimeUnit.NANOSECONDS);
   }
 
   /** Refuses new messages, and waits for unanswered ones for at most the timeout. */
   @Override
   public void close() {
-    boolean interrupted = false;
-    synchronized (this) {
-      closed = true;
-      notifyAll();
-      long deadline = System.nanoTime() + times.timeout().toNanos();
-      while (unanswered > 0 && !interrupted) {
-        long left = TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
-        if (left <= 0) {
-          break;
-        }
-        try {
-          wait(left);
-        } catch (InterruptedException e) {
-          interrupted = true;
-        }
-      }
+    refuseNewMessages();
+    try {
+      awaitAnswers(times.timeout().toNanos());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
     stream.close();
     onClose.accept(this);
-    if (interrupted) {
-      Thread.currentThread().interrupt();
-    }
   }
 
   /** Ends the stream at once. Unanswered messages fail. */
   void abort() {
-    synchronized (this) {
-      closed = true;
-      notifyAll();
-    }
+    refuseNewMessages();
     stream.close();
+  }
+
+  private synchronized void refuseNewMessages() {
+    closed = true;
+    notifyAll();
   }
 
   private synchronized void answered(PendingPublish pending) {

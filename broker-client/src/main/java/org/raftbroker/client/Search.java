@@ -30,10 +30,12 @@ final class Search {
   }
 
   /** Returns how long the current node may take, so that the others get their share. */
-  Duration share() {
+  Duration share(int requestBytes) {
     Duration fair = left().dividedBy(rounds.unasked());
-    Duration wanted = Collections.max(List.of(fair, SHORTEST_ATTEMPT));
-    return Collections.min(List.of(wanted, times.attemptTimeout(), left()));
+    Duration wanted =
+        Collections.max(List.of(fair, SHORTEST_ATTEMPT)).plus(Rounds.transfer(requestBytes));
+    Duration allowed = rounds.allowance(times.attemptTimeout(), requestBytes);
+    return Collections.min(List.of(wanted, allowed, left()));
   }
 
   /**

@@ -122,7 +122,7 @@ public final class Subscription implements AutoCloseable {
     while (true) {
       String candidate = nodes.current();
       try {
-        openAt(candidate, search.share());
+        openAt(candidate, search.share(0));
         return;
       } catch (StatusRuntimeException e) {
         BrokerClientException failure = BrokerClientException.of(e, candidate);

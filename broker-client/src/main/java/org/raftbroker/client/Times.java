@@ -8,6 +8,10 @@ record Times(Duration timeout, Duration patience, Duration attemptTimeout) {
     return new Times(timeout, other, attemptTimeout);
   }
 
+  Times withAttemptTimeout(Duration other) {
+    return new Times(timeout, patience, other);
+  }
+
   Times resumingFor(Duration resumeFor) {
     return new Times(resumeFor, resumeFor, attemptTimeout);
   }

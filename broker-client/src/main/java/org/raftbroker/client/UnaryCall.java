@@ -1,5 +1,6 @@
 package org.raftbroker.client;
 
+import com.google.protobuf.MessageLite;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
@@ -41,7 +42,8 @@ record UnaryCall<Q, A>(
     }
     String to = node.get();
     // A silent node may have received the request, so only repeatable requests go elsewhere.
-    Duration share = repeatable == Repeatable.ALWAYS ? search.share() : search.left();
+    int bytes = request instanceof MessageLite message ? message.getSerializedSize() : 0;
+    Duration share = repeatable == Repeatable.ALWAYS ? search.share(bytes) : search.left();
     CallOptions options =
         CallOptions.DEFAULT.withDeadlineAfter(Math.max(1, share.toNanos()), TimeUnit.NANOSECONDS);
     try {

@@ -51,7 +51,8 @@ public final class Worker implements AutoCloseable {
   private final String name = processName();
   private final long session = new SecureRandom().nextLong() | 1;
   private final Thread shutdownHook = new Thread(this::close, "raftbroker-drain");
-  private final ExecutorService threads = Executors.newCachedThreadPool(Worker::daemon);
+  private final ExecutorService threads = Executors.newCachedThreadPool(new Daemons("handler"));
+  private final Notifications notifications = new Notifications("listener");
   private final CountDownLatch opened = new CountDownLatch(1);
   private final CountDownLatch ended = new CountDownLatch(1);
   private volatile @Nullable BrokerClientException failure;
@@ -100,15 +101,15 @@ public final class Worker implements AutoCloseable {
 
   /**
    * Starts no further message, and returns at once; a handler may call it. The worker ends when the
-   * running handlers have finished and their settlements have results. After the client's timeout,
-   * it interrupts the handlers and leaves their leases to expire.
+   * running handlers have finished and their settlements have results. After {@link
+   * WorkerOptions#drainTimeout}, it interrupts the handlers and leaves their leases to expire.
    */
   public synchronized void drain() {
     if (draining) {
       return;
     }
     draining = true;
-    drainDeadlineNanos = System.nanoTime() + times.timeout().toNanos();
+    drainDeadlineNanos = System.nanoTime() + options.drainTimeout().toNanos();
     runs.drain();
     if (call != null) {
       call.drain();
@@ -121,10 +122,10 @@ public final class Worker implements AutoCloseable {
    *
    * @throws BrokerClientException unless it has drained: a node has refused it (such as with {@code
    *     GROUP_NOT_FOUND} after a deletion), draining took too long ({@code DEADLINE_EXCEEDED}), or
-   *     the client was closed ({@code CANCELLED})
+   *     closing it was interrupted ({@code CANCELLED})
    */
   public void await() throws InterruptedException {
-    ended.await();
+    awaitEnd();
     throwFailure();
   }
 
@@ -136,15 +137,20 @@ public final class Worker implements AutoCloseable {
   public void close() {
     drain();
     try {
-      ended.await();
+      awaitEnd();
     } catch (InterruptedException e) {
       abort();
       Thread.currentThread().interrupt();
     }
   }
 
+  private void awaitEnd() throws InterruptedException {
+    ended.await();
+    notifications.flush(times.timeout());
+  }
+
   /** Ends at once, as if the process had died. */
-  void abort() {
+  private void abort() {
     var closed = Status.CANCELLED.withDescription("the worker was closed without draining");
     end(BrokerClientException.of(closed.asRuntimeException(), nodes.current()));
   }
@@ -172,7 +178,7 @@ public final class Worker implements AutoCloseable {
         .setSession(session)
         .setReconnects(reconnects++)
         .addAllHeld(runs.resume());
-    ConsumeCall next = new ConsumeCall(node, nodes.channel(node), search().share());
+    ConsumeCall next = new ConsumeCall(node, nodes.channel(node), search().share(0));
     next.start(
         first.build(), this::onFrame, (from, why) -> later(() -> onEnd(from, why), Duration.ZERO));
     call = next;
@@ -187,19 +193,21 @@ public final class Worker implements AutoCloseable {
   }
 
   private void onFrame(ConsumeCall from, ConsumeResponse frame) {
-    List<Runnable> reports = new ArrayList<>(frame.getResultsCount() + 2);
+    List<Runnable> reports = new ArrayList<>(frame.getResultsCount() + 1);
     synchronized (this) {
       if (from != call) {
         return;
       }
-      from.heard();
+      from.heard(times.timeout());
       search = null;
       frame.getRunsList().forEach(runs::add);
       frame.getLostList().forEach(runs::lose);
       for (SettleResult result : frame.getResultsList()) {
         Runs.Unanswered sent = runs.answer(result);
         if (sent != null) {
-          reports.add(() -> report(sent, result, from.node()));
+          boolean repeated = sent.sends > 1;
+          BrokerClientException refusal = refusal(result, from.node());
+          reports.add(() -> options.listener().settled(sent.settlement, refusal, repeated));
         }
       }
       if (runs.hasUnsent()) {
@@ -212,17 +220,19 @@ public final class Worker implements AutoCloseable {
     if (frame.hasStatus()) {
       reports.add(() -> options.listener().status(frame.getStatus()));
     }
-    reports.forEach(Worker::notifyListener);
+    if (!reports.isEmpty()) {
+      notifications.post(() -> reports.forEach(Worker::notifyListener));
+    }
     opened.countDown();
   }
 
-  private void report(Runs.Unanswered sent, SettleResult result, String node) {
-    BrokerClientException refusal = null;
-    if (result.hasError()) {
-      refusal = BrokerClientException.of(result.getError(), node);
-      nodes.report(ClientEvent.broken("Settle", refusal));
+  private @Nullable BrokerClientException refusal(SettleResult result, String node) {
+    if (!result.hasError()) {
+      return null;
     }
-    options.listener().settled(sent.settlement, refusal, sent.sends > 1);
+    BrokerClientException refusal = BrokerClientException.of(result.getError(), node);
+    nodes.report(ClientEvent.broken("Settle", refusal));
+    return refusal;
   }
 
   private synchronized void onEnd(ConsumeCall from, BrokerClientException why) {
@@ -401,12 +411,6 @@ public final class Worker implements AutoCloseable {
     } catch (RuntimeException e) {
       System.getLogger(Worker.class.getName()).log(Level.ERROR, "the listener failed", e);
     }
-  }
-
-  private static Thread daemon(Runnable task) {
-    Thread thread = new Thread(task, "raftbroker-handler");
-    thread.setDaemon(true);
-    return thread;
   }
 
   /** Returns host and process; empty if the host has no name, so that the node uses its address. */

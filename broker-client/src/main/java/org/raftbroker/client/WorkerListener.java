@@ -5,7 +5,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Settlement;
 
-/** Receives the events of a {@link Worker}, on any thread. Its methods must not block. */
+/**
+ * Receives the events of a {@link Worker}, in order and on a thread of its own. Only {@link
+ * #failed} runs on the thread of the handler.
+ */
 public interface WorkerListener {
   /** Receives the group's backlog, and why the worker is idle, at least every 2 s. */
   default void status(GroupStatus status) {}

@@ -73,7 +73,7 @@ class NodesTest {
   /** Connects to a node, and waits until the attempt has come this far. */
   private static void await(Nodes nodes, String address, ConnectivityState wanted)
       throws InterruptedException {
-    ManagedChannel channel = (ManagedChannel) nodes.channel(address);
+    ManagedChannel channel = nodes.channel(address);
     for (ConnectivityState now = channel.getState(true);
         now != wanted;
         now = channel.getState(true)) {

@@ -1,0 +1,66 @@
+package org.raftbroker.client;
+
+import io.grpc.ConnectivityState;
+import io.grpc.ManagedChannel;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The channel to one address. The address may be a name for several nodes, or a proxy, so another
+ * connection to it may reach a node that works. Thread-safe.
+ */
+final class Connection {
+  /** A connection gets this long before it is replaced. Many calls may fail at the same time. */
+  private static final Duration SHORTEST_LIFE = Duration.ofSeconds(1);
+
+  /** A frozen node accepts a connection and never answers; gRPC would wait for it for ever. */
+  private static final int MAX_HANDSHAKES = 4;
+
+  private final ManagedChannel channel;
+
+  // Guarded by this.
+  private long renewedNanos = System.nanoTime() - SHORTEST_LIFE.toNanos();
+
+  Connection(ManagedChannel channel) {
+    this.channel = channel;
+  }
+
+  ManagedChannel channel() {
+    return channel;
+  }
+
+  /**
+   * Makes later calls look up the name again, and connect to any of its addresses. Running calls
+   * finish on the old connection.
+   */
+  void renew() {
+    renew(MAX_HANDSHAKES);
+  }
+
+  private void renew(int handshakesLeft) {
+    if (!isDue()) {
+      return;
+    }
+    channel.enterIdle();
+    if (handshakesLeft > 1) {
+      CompletableFuture.delayedExecutor(
+              SHORTEST_LIFE.toNanos(), TimeUnit.NANOSECONDS, Runnable::run)
+          .execute(
+              () -> {
+                if (channel.getState(false) == ConnectivityState.CONNECTING) {
+                  renew(handshakesLeft - 1);
+                }
+              });
+    }
+  }
+
+  private synchronized boolean isDue() {
+    long now = System.nanoTime();
+    boolean due = now - renewedNanos >= SHORTEST_LIFE.toNanos();
+    if (due) {
+      renewedNanos = now;
+    }
+    return due;
+  }
+}

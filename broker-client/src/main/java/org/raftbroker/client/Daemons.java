@@ -1,0 +1,13 @@
+package org.raftbroker.client;
+
+import java.util.concurrent.ThreadFactory;
+
+/** Creates the client's threads, which do not keep a program running. */
+record Daemons(String role) implements ThreadFactory {
+  @Override
+  public Thread newThread(Runnable task) {
+    Thread thread = new Thread(task, "raftbroker-" + role);
+    thread.setDaemon(true);
+    return thread;
+  }
+}

@@ -1,0 +1,32 @@
+package org.raftbroker.client;
+
+import org.raftbroker.proto.PublishRequest;
+
+/** Checks the texts of a message. Protobuf would silently send "?" for half a surrogate pair. */
+final class Texts {
+  private Texts() {}
+
+  /** Returns the message, or throws {@link IllegalArgumentException}. */
+  static PublishRequest checked(PublishRequest message) {
+    check("the subject", message.getSubject());
+    check("the idempotency key", message.getIdempotencyKey());
+    message
+        .getHeadersMap()
+        .forEach(
+            (name, value) -> {
+              check("the name of a header", name);
+              check("the value of a header", value);
+            });
+    return message;
+  }
+
+  private static void check(String what, String text) {
+    for (int i = 0; i < text.length(); i = text.offsetByCodePoints(i, 1)) {
+      int point = text.codePointAt(i);
+      if (point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE) {
+        throw new IllegalArgumentException(
+            what + " has a lone surrogate at index " + i + ", which UTF-8 cannot encode");
+      }
+    }
+  }
+}

@@ -1,0 +1,21 @@
+package org.raftbroker.client;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.proto.LeasedMessage;
+
+class MessageHandlerTest {
+  @Test
+  @SuppressWarnings("NullAway") // the work does not use the worker
+  void awaitingFailsWithTheFailureOfTheFuture() {
+    IOException failure = new IOException("boom");
+    MessageHandler handler = MessageHandler.awaiting(d -> CompletableFuture.failedStage(failure));
+
+    Delivery delivery = new Delivery(LeasedMessage.getDefaultInstance(), null);
+
+    assertThatThrownBy(() -> handler.handle(delivery)).isSameAs(failure);
+  }
+}
