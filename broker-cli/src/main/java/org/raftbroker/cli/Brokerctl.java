@@ -1,5 +1,6 @@
 package org.raftbroker.cli;
 
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -7,6 +8,7 @@ import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -42,7 +44,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
       "0:done",
-      "1:the server refused, or a check failed",
+      "1:the server refused, a check failed, or the output could not be written",
       "2:wrong usage",
       "3:no server available, or no answer in time (safe to try again where the command says so)",
       "4:no such message, subject, group or member",
@@ -69,6 +71,8 @@ public final class Brokerctl {
           VerifyCommand.class,
           BenchCommand.class,
           CompletionCommand.class);
+
+  private static final char REPLACEMENT_CHARACTER = 0xFFFD;
 
   private static final int ROWS_AT_A_TIME = 1000;
 
@@ -130,13 +134,23 @@ public final class Brokerctl {
 
   /** Runs one command in this process and returns its exit code. */
   static int run(Terminal terminal, String... args) {
+    for (int i = 0; i < args.length; i++) {
+      // Java has already replaced such bytes, so the command would use other ones than were given.
+      if (args[i].indexOf(REPLACEMENT_CHARACTER) >= 0) {
+        String text = "argument %d is not valid UTF-8; give a binary body with --file";
+        terminal.note(Failure.usage(text.formatted(i + 1)).line());
+        return ExitCode.USAGE;
+      }
+    }
     Brokerctl brokerctl = new Brokerctl(terminal);
     int exitCode = commandLine(brokerctl, args).execute(withHelpAsOption(args));
     if (brokerctl.servers != null) {
       brokerctl.servers.close();
     }
     terminal.flush();
-    return exitCode;
+    Optional<IOException> loss = terminal.out().loss();
+    loss.ifPresent(e -> terminal.note("error: OUTPUT the output is incomplete: " + e.getMessage()));
+    return loss.isPresent() && exitCode == ExitCode.OK ? ExitCode.REFUSED : exitCode;
   }
 
   /** Turns {@code help subjects list} into {@code subjects list --help}, and nothing into help. */
@@ -163,6 +177,7 @@ public final class Brokerctl {
   static CommandLine commandLine(Brokerctl root, String... args) {
     CommandLine commandLine = new CommandLine(root);
     commandsFor(args).forEach(commandLine::addSubcommand);
+    commandLine.setExpandAtFiles(false); // a body or a subject may begin with @
     commandLine.registerConverter(Duration.class, new DurationConverter());
     commandLine.registerConverter(Output.class, new Output.Names());
     commandLine.registerConverter(PublishMode.class, new BenchCommand.Modes());

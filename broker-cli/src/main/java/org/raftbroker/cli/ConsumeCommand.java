@@ -65,7 +65,8 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
       throw Failure.usage("--count " + count + ", at least 1 is needed");
     }
     // The worker's shutdown hook keeps the process alive after Ctrl-C, until it has drained.
-    WorkerOptions options = WorkerOptions.of(group).listenedToBy(this);
+    WorkerOptions options =
+        WorkerOptions.of(group).withDrainTimeout(parent.timeout).listenedToBy(this);
     try (Worker worker = parent.servers().client().consume(options, this::print)) {
       busyAtNanos = System.nanoTime();
       started.complete(worker);

@@ -13,7 +13,7 @@ import org.raftbroker.proto.PublishRequest;
 
 /**
  * Publishes the lines of standard input in order, and prints their ids in the same order. The
- * caller's thread reads and sends; the client's thread prints the ids as they arrive.
+ * caller's thread reads and sends; the client's threads print the ids as they arrive.
  */
 final class LinePublisher {
   private final Brokerctl brokerctl;

@@ -90,7 +90,7 @@ final class PublishCommand implements Callable<Integer> {
       if (expectedLastId != null) {
         throw Failure.usage("--expected-last-id is for one message; give BODY or --file, not -");
       }
-      try (Publisher publisher = parent.servers().patient().publisher()) {
+      try (Publisher publisher = parent.servers().publishing().publisher()) {
         return new LinePublisher(parent, template(), key).run(publisher);
       }
     }
@@ -99,7 +99,7 @@ final class PublishCommand implements Callable<Integer> {
             .setBody(file == null ? ByteString.copyFromUtf8(String.valueOf(body)) : read(file))
             .setIdempotencyKey(key == null ? "" : key)
             .build();
-    long id = Servers.answer(parent.servers().patient().publish(request));
+    long id = Servers.answer(parent.servers().publishing().publish(request));
     parent.print(Long.toString(id), Json.object("subject", subject, "id", id));
     return ExitCode.OK;
   }

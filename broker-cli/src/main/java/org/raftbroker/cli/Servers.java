@@ -23,6 +23,8 @@ final class Servers implements AutoCloseable {
   /** A host that drops packets must not use up the time of the next ones in the list. */
   private static final int CONNECT_TIMEOUT_MILLIS = 3000;
 
+  private static final Duration PUBLISH_ATTEMPT = Duration.ofSeconds(5);
+
   // Not epoll: loading its native library takes a noticeable part of a short command.
   private final EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
 
@@ -55,6 +57,11 @@ final class Servers implements AutoCloseable {
   /** Returns a client that tries until the timeout, for changes during an election. */
   BrokerClient patient() {
     return client.withPatience(timeout);
+  }
+
+  /** Returns a patient client that leaves a silent node long before the timeout. */
+  BrokerClient publishing() {
+    return patient().withAttemptTimeout(PUBLISH_ATTEMPT);
   }
 
   /** Asks a question at one server after another, once each. */

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * The input and output of a command. Output is buffered, so a command must flush it when it has
  * nothing more to write for now. If it is interactive, a person can answer questions.
  */
-record Terminal(InputStream in, PrintStream out, PrintStream err, boolean interactive) {
+record Terminal(InputStream in, StandardOutput out, PrintStream err, boolean interactive) {
   private static final int OUTPUT_BUFFER_BYTES = 64 * 1024;
 
   // Null if there is no terminal. This also holds for Java 22 and newer, because bin/brokerctl
@@ -24,10 +24,9 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, boolean intera
   static Terminal ofProcess() {
     return new Terminal(
         new FileInputStream(FileDescriptor.in),
-        new PrintStream(
-            new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), OUTPUT_BUFFER_BYTES),
-            false,
-            StandardCharsets.UTF_8),
+        new StandardOutput(
+            new BufferedOutputStream(
+                new FileOutputStream(FileDescriptor.out), OUTPUT_BUFFER_BYTES)),
         new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8),
         System.console() != null);
   }
@@ -64,7 +63,10 @@ record Terminal(InputStream in, PrintStream out, PrintStream err, boolean intera
     return typed.toStringUtf8().strip();
   }
 
-  /** Flushes the output. Returns false if nobody reads it any more, as after {@code | head}. */
+  /**
+   * Flushes the output. Returns false if writing has failed, as after {@code | head} or on a full
+   * disk.
+   */
   boolean flush() {
     return !out.checkError();
   }

@@ -1,12 +1,16 @@
 package org.raftbroker.cli;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -49,6 +53,50 @@ class BrokerctlTest {
   void publishPrintsTheId() {
     assertThat(ctl("publish", "orders", "hello").out()).isEqualTo("1\n");
     assertThat(ctl("publish", "orders", "world").out()).isEqualTo("2\n");
+  }
+
+  /** An argument that began with @ was replaced by the content of that file. */
+  @Test
+  void publishTakesItsArgumentsLiterally(@TempDir Path dir) throws IOException {
+    Path file = Files.writeString(dir.resolve("private"), "secret");
+
+    for (String text : List.of("@" + file, "@@all", "${sys:user.home}", "\"a=b,c\"", " ")) {
+      Ctl run = ctl("publish", "orders", text, "--header", "h=" + text);
+
+      MessageResponse stored = store.fetch("orders", Long.parseLong(run.out().strip()));
+      assertThat(stored.getBody().toStringUtf8()).isEqualTo(text);
+      assertThat(stored.getHeadersMap()).containsOnly(entry("h", text));
+    }
+  }
+
+  @Test
+  void refusesAnArgumentThatWasNotUtf8() {
+    Ctl run = ctl("publish", "orders", new String(new byte[] {'a', (byte) 0xff}, UTF_8));
+
+    assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
+    assertThat(run.err()).contains("not valid UTF-8", "--file");
+    assertThat(broker.calls()).isZero();
+  }
+
+  /** A backup onto a full disk ended with 0. */
+  @ParameterizedTest
+  @ValueSource(strings = {"subscribe orders --from 1", "fetch orders 1", "publish orders x", "-h"})
+  void failsIfItsOutputIsLost(String command) {
+    ctl("publish", "orders", "hello");
+    OutputStream full =
+        new OutputStream() {
+          @Override
+          public void write(int next) throws IOException {
+            throw new IOException("No space left on device");
+          }
+        };
+    var err = new ByteArrayOutputStream();
+    String[] args = (command + " --server " + broker.address()).split(" ");
+
+    int exitCode = Ctl.run(InputStream.nullInputStream(), full, err, false, args);
+
+    assertThat(exitCode).isEqualTo(ExitCode.REFUSED);
+    assertThat(err.toString(UTF_8)).contains("OUTPUT", "No space left on device");
   }
 
   @Test

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.util.List;
 
@@ -33,13 +34,12 @@ record Ctl(int exitCode, ByteString outBytes, String err) {
 
   static int run(
       InputStream in,
-      ByteArrayOutputStream out,
+      OutputStream out,
       ByteArrayOutputStream err,
       boolean interactive,
       String... args) {
     return Brokerctl.run(
-        new Terminal(
-            in, new PrintStream(out, false, UTF_8), new PrintStream(err, true, UTF_8), interactive),
+        new Terminal(in, new StandardOutput(out), new PrintStream(err, true, UTF_8), interactive),
         args);
   }
 

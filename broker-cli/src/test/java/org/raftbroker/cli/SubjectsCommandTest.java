@@ -1,13 +1,14 @@
 package org.raftbroker.cli;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.PrintStream;
+import java.nio.channels.Channels;
+import java.nio.channels.Pipe;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -322,26 +323,18 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void listStopsAskingWhenNobodyReads() {
+  void listStopsAskingWhenNobodyReads() throws IOException {
     publishOnMany(2500);
-    Terminal closedPipe =
-        new Terminal(
-            InputStream.nullInputStream(),
-            new PrintStream(
-                new OutputStream() {
-                  @Override
-                  public void write(int next) throws IOException {
-                    throw new IOException("Broken pipe");
-                  }
-                },
-                false,
-                UTF_8),
-            new PrintStream(OutputStream.nullOutputStream(), false, UTF_8),
-            false);
+    Pipe pipe = Pipe.open();
+    pipe.source().close();
+    var err = new ByteArrayOutputStream();
 
-    int exitCode = Brokerctl.run(closedPipe, server(broker.address(), "subjects", "list"));
+    try (OutputStream out = Channels.newOutputStream(pipe.sink())) {
+      String[] list = server(broker.address(), "subjects", "list");
+      assertThat(Ctl.run(InputStream.nullInputStream(), out, err, false, list)).isZero();
+    }
 
-    assertThat(exitCode).isZero();
+    assertThat(err.size()).isZero();
     assertThat(broker.calls()).isEqualTo(1);
   }
 
