@@ -7,12 +7,10 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/protobuf/proto"
 
 	"raftbroker.org/raftbroker/contract"
 )
-
-// attemptTimeout limits one attempt at one node. A node that hangs must not use up the time of the others.
-const attemptTimeout = 3 * time.Second
 
 // repetition says whether a request is sent again after a node may have received it.
 type repetition bool
@@ -23,16 +21,13 @@ const (
 )
 
 // call sends a request to one node after another until a node answers or refuses, or the time is over.
-func call[Answer any](ctx context.Context, nodes *nodes, method string, request any, repeat repetition) (*Answer, error) {
+func call[Answer any](ctx context.Context, nodes *nodes, method string, request proto.Message, repeat repetition) (*Answer, error) {
 	retries := newRetries(nodes)
 	for {
-		node := nodes.current()
-		if method == contract.Broker_Publish_FullMethodName {
-			node = nodes.toPublishAt()
-		}
+		node := nodes.acquire(method == contract.Broker_Publish_FullMethodName)
 		limit := retries.left()
 		if repeat {
-			limit = min(limit, attemptTimeout)
+			limit = min(limit, retries.allowance(int64(proto.Size(request))))
 		}
 		var answer Answer
 		var receiver peer.Peer // stays empty if the request is never sent
@@ -40,6 +35,7 @@ func call[Answer any](ctx context.Context, nodes *nodes, method string, request 
 		attempt, cancel := context.WithTimeout(ctx, limit)
 		err := node.connection.Invoke(attempt, method, request, &answer, grpc.Peer(&receiver))
 		cancel()
+		nodes.release(node)
 		event := Event{Method: path.Base(method), Duration: time.Since(began)}
 		if err == nil {
 			event.Count = 1

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,12 @@ type Client struct {
 	// Generated idempotency keys start with # and count up: nodes store dozens of such keys in one row.
 	origin string
 	keys   atomic.Int64
+
+	// closing ends when Close begins, which drains the workers. The mutex orders that with their start.
+	mutex      sync.Mutex
+	closing    context.Context
+	beginClose context.CancelFunc
+	workers    sync.WaitGroup
 }
 
 // New returns a client with default settings for the nodes at these addresses (host:port); see [NewWith].
@@ -34,11 +41,18 @@ func NewWith(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{nodes: nodes, inject: config.Inject, origin: rand.Text()}, nil
+	client := &Client{nodes: nodes, inject: config.Inject, origin: rand.Text()}
+	client.closing, client.beginClose = context.WithCancel(context.Background())
+	return client, nil
 }
 
-// Close ends all calls and connections.
+// Close drains the workers and waits for them, then ends all calls and connections. A handler must not call it, because it would
+// wait for itself.
 func (c *Client) Close() error {
+	c.mutex.Lock()
+	c.beginClose()
+	c.mutex.Unlock()
+	c.workers.Wait()
 	return c.nodes.close()
 }
 

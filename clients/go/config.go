@@ -11,8 +11,7 @@ type Config struct {
 	// Addresses has host:port of each node, in the order in which to try them. If you run many clients, shuffle the addresses to
 	// spread the load.
 	Addresses []string
-	// Timeout limits a call with all its attempts, a subscription's search for a node, and the draining of a worker;
-	// 0 means 30 s.
+	// Timeout limits a call with all its attempts, and a subscription's search for a node; 0 means 30 s.
 	Timeout time.Duration
 	// TLS encrypts the connections, and may have a certificate of the client; nil: no TLS.
 	TLS *tls.Config

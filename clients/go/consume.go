@@ -19,9 +19,8 @@ import (
 )
 
 const (
-	consumeMethod = "Consume"
-	// workerSilence is how long a node may send nothing to a worker. It sends a status every 2 s.
-	workerSilence = 6 * time.Second
+	consumeMethod       = "Consume"
+	defaultDrainTimeout = 30 * time.Second
 )
 
 var (
@@ -43,6 +42,11 @@ type ConsumeOption func(*worker)
 // Concurrency sets how many handlers may run at once: 1 to 10,000; default 1.
 func Concurrency(handlers int) ConsumeOption { return func(w *worker) { w.concurrency = handlers } }
 
+// DrainTimeout sets how long running handlers may take after the worker has begun to drain; default 30 s.
+func DrainTimeout(timeout time.Duration) ConsumeOption {
+	return func(w *worker) { w.drainTimeout = timeout }
+}
+
 // OnStatus calls a function with the group's status, at least every 2 s. The function must not block.
 func OnStatus(onStatus func(*GroupStatus)) ConsumeOption {
 	return func(w *worker) { w.onStatus = onStatus }
@@ -51,15 +55,22 @@ func OnStatus(onStatus func(*GroupStatus)) ConsumeOption {
 // Consume passes the messages of a group to a handler, and settles them. Messages of one subject are processed one after the other,
 // unless the group is unordered. If its node fails, it keeps its messages and searches for another node, without a time limit.
 //
-// When ctx ends, it drains: it starts no further message, and returns nil when the others are settled. It returns an [Error],
-// without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, if draining exceeds the
-// timeout, or if the client is closed.
+// When ctx ends or the client is closed, it drains: it starts no further message, and returns nil when the others are settled. It
+// returns an [Error], without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, or if
+// draining exceeds the [DrainTimeout].
 func (c *Client) Consume(ctx context.Context, group string, handler Handler, options ...ConsumeOption) error {
+	if !c.addWorker() {
+		return &Error{Code: codes.Canceled, Message: "the client is closed"}
+	}
+	defer c.workers.Done()
+	ctx, drain := context.WithCancel(ctx)
+	defer drain()
+	defer context.AfterFunc(c.closing, drain)()
 	life, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer end(nil)
 	w := &worker{
 		nodes: c.nodes, group: group, session: rand.Uint64() | 1, handler: handler, concurrency: 1, onStatus: func(*GroupStatus) {},
-		caller: ctx, life: life, changed: make(chan struct{}, 1), runs: runs{byToken: map[uint64]*run{}},
+		drainTimeout: defaultDrainTimeout, caller: ctx, life: life, changed: make(chan struct{}, 1), runs: runs{byToken: map[uint64]*run{}},
 	}
 	for _, option := range options {
 		option(w)
@@ -67,10 +78,13 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 	if w.concurrency < 1 {
 		return fmt.Errorf("the concurrency is %d; the minimum is 1", w.concurrency)
 	}
+	if w.drainTimeout <= 0 {
+		return fmt.Errorf("the drain timeout is %s; it must be above 0", w.drainTimeout)
+	}
 	defer context.AfterFunc(ctx, func() {
 		w.change((*runs).drain)
 		select {
-		case <-time.After(c.nodes.timeout):
+		case <-time.After(w.drainTimeout):
 			end(errNotDrained)
 		case <-life.Done():
 		}
@@ -78,14 +92,26 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 	return w.run()
 }
 
+// addWorker makes Close wait for one more worker, unless Close has begun.
+func (c *Client) addWorker() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.closing.Err() != nil {
+		return false
+	}
+	c.workers.Add(1)
+	return true
+}
+
 // worker receives runs and sends settlements, over a series of streams.
 type worker struct {
-	nodes       *nodes
-	group       string
-	session     uint64
-	handler     Handler
-	concurrency int
-	onStatus    func(*GroupStatus)
+	nodes        *nodes
+	group        string
+	session      uint64
+	handler      Handler
+	concurrency  int
+	drainTimeout time.Duration
+	onStatus     func(*GroupStatus)
 	// The worker drains when caller ends. life ends with the worker.
 	caller, life context.Context
 	// changed has an element if there may be something new to send.
@@ -102,8 +128,9 @@ type worker struct {
 func (w *worker) run() error {
 	retries, accepted := newRetries(w.nodes), false
 	for reconnects := int32(0); ; reconnects++ {
-		node := w.nodes.current()
-		err := w.consumeAt(node, reconnects)
+		node := w.nodes.acquire(false)
+		err := w.consumeAt(node, reconnects, retries.allowance(0))
+		w.nodes.release(node)
 		var served, drained bool
 		w.change(func(r *runs) {
 			served, w.connected = w.connected, false
@@ -132,10 +159,11 @@ func (w *worker) run() error {
 	}
 }
 
-// consumeAt works at one node until the stream breaks, and returns the reason; nil if the worker has drained.
-func (w *worker) consumeAt(node *node, reconnects int32) error {
+// consumeAt works at one node until the stream breaks, and returns the reason; nil if the worker has drained. The first frame may
+// take as long as allowance.
+func (w *worker) consumeAt(node *node, reconnects int32, allowance time.Duration) error {
 	ctx, cancel := context.WithCancelCause(w.life)
-	watchdog := time.AfterFunc(min(attemptTimeout, w.nodes.timeout), func() { cancel(errSilent) })
+	watchdog := time.AfterFunc(min(allowance, w.nodes.timeout), func() { cancel(errSilent) })
 	defer watchdog.Stop()
 	var sender sync.WaitGroup
 	left := false
@@ -146,7 +174,7 @@ func (w *worker) consumeAt(node *node, reconnects int32) error {
 	for err == nil {
 		var frame *contract.ConsumeResponse
 		if frame, err = stream.Recv(); err == nil {
-			watchdog.Reset(workerSilence)
+			watchdog.Reset(max(silence, w.nodes.timeout))
 			w.receive(frame, node)
 		}
 	}

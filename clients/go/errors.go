@@ -34,6 +34,10 @@ type Error struct {
 func errorOf(err error, node string) *Error {
 	answer := status.Convert(err)
 	failure := &Error{Node: node, Code: answer.Code(), Message: answer.Message(), cause: err}
+	// A proxy that loses its node resets the stream, which gRPC reports as Internal.
+	if failure.Code == codes.Internal && strings.Contains(failure.Message, "RST_STREAM") {
+		failure.Code = codes.Unavailable
+	}
 	for _, detail := range answer.Details() {
 		switch detail := detail.(type) {
 		case *errdetails.ErrorInfo:

@@ -1,6 +1,7 @@
 package raftbroker
 
 import (
+	"bytes"
 	"time"
 
 	"raftbroker.org/raftbroker/contract"
@@ -66,6 +67,7 @@ func FromID(id int64) Start {
 
 // FromPosition resumes a pattern after the message that had this position.
 func FromPosition(position []byte) Start {
+	position = bytes.Clone(position)
 	return Start{request: func(request *contract.SubscribeRequest) {
 		request.Start = &contract.SubscribeRequest_FromPosition{FromPosition: position}
 	}}

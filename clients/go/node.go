@@ -20,24 +20,29 @@ const (
 	// longestReconnectPause limits gRPC's own pause between connection attempts. By default it grows to two minutes, during
 	// which the client would not use a node that is back.
 	longestReconnectPause = 2 * time.Second
-	// A connection that was silent for keepaliveTime is pinged, and closed if no answer comes within keepaliveTimeout. Nodes
-	// disconnect clients that ping more often than every 10 s.
-	keepaliveTime    = 20 * time.Second
-	keepaliveTimeout = 5 * time.Second
+	// A connection that was silent for keepaliveTime is pinged, and closed if no answer comes within keepaliveTimeout. gRPC
+	// allows no shorter time.
+	keepaliveTime    = 10 * time.Second
+	keepaliveTimeout = 3 * time.Second
 	// maxMessageBytes is above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
 	maxMessageBytes = 16 << 20
+	// anyAddress keeps a new connection from always choosing the same address of a name. gRPC itself skips one that does not answer.
+	anyAddress = `{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}`
 )
 
 var hostAndPort = regexp.MustCompile(`^(\[\S+]|[^:\s/,]+):\d{1,5}$`)
 
-// node is one node and the connection to it.
+// node is one address and one connection to it.
 type node struct {
 	address    string
 	connection *grpc.ClientConn
 	broker     contract.BrokerClient
+	created    time.Time
+	// users counts the calls on the connection, plus one until the node is replaced. The mutex of nodes guards it.
+	users int
 }
 
-func newNode(address string, config Config) (*node, error) {
+func newNode(address string, config Config, more ...grpc.DialOption) (*node, error) {
 	if !hostAndPort.MatchString(address) {
 		return nil, fmt.Errorf("%q is not HOST:PORT; give each address separately", address)
 	}
@@ -62,9 +67,9 @@ func newNode(address string, config Config) (*node, error) {
 	if config.Token != nil {
 		options = append(options, grpc.WithPerRPCCredentials(bearer(config.Token)))
 	}
-	connection, err := grpc.NewClient(address, options...)
+	connection, err := grpc.NewClient(address, append(options, more...)...)
 	if err != nil {
 		return nil, fmt.Errorf("address %q: %w", address, err)
 	}
-	return &node{address, connection, contract.NewBrokerClient(connection)}, nil
+	return &node{address, connection, contract.NewBrokerClient(connection), time.Now(), 1}, nil
 }

@@ -10,16 +10,21 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 )
 
-const defaultTimeout = 30 * time.Second
+const (
+	defaultTimeout = 30 * time.Second
+	// shortestLife is how long a connection gets before it is replaced. Many calls may fail at the same time.
+	shortestLife = time.Second
+)
 
 // nodes are the nodes that a client knows. All calls use one node until it fails, then the next one. Only publishes go to the
 // leader if a node names it.
 type nodes struct {
 	timeout time.Duration
-	observe func(Event)
+	config  Config
 	// answered is whether any node has ever answered, which shows that the addresses are right.
 	answered atomic.Bool
 	closed   atomic.Bool
@@ -28,6 +33,8 @@ type nodes struct {
 	// all is in the order in which to try them: a node that fails becomes the last one.
 	all    []*node
 	leader *node
+	// open also has the nodes that were replaced, until their last call ends.
+	open map[*node]struct{}
 }
 
 func newNodes(config Config) (*nodes, error) {
@@ -37,13 +44,14 @@ func newNodes(config Config) (*nodes, error) {
 	if config.Timeout < 0 {
 		return nil, fmt.Errorf("the timeout is %s; it must not be negative", config.Timeout)
 	}
-	n := &nodes{timeout: cmp.Or(config.Timeout, defaultTimeout), observe: config.Observe}
+	n := &nodes{timeout: cmp.Or(config.Timeout, defaultTimeout), config: config, open: map[*node]struct{}{}}
 	for _, address := range config.Addresses {
 		node, err := newNode(address, config)
 		if err != nil {
 			return nil, errors.Join(err, n.close())
 		}
 		n.all = append(n.all, node)
+		n.open[node] = struct{}{}
 	}
 	return n, nil
 }
@@ -54,20 +62,27 @@ func (n *nodes) count() int {
 	return len(n.all)
 }
 
-func (n *nodes) current() *node {
+// acquire returns the current node; for publishing, the leader if it is known. The caller releases it.
+func (n *nodes) acquire(publishing bool) *node {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	return n.all[0]
+	node := n.all[0]
+	if publishing && n.leader != nil {
+		node = n.leader
+	}
+	node.users++
+	return node
 }
 
-// toPublishAt returns the leader if it is known, otherwise the current node.
-func (n *nodes) toPublishAt() *node {
+// release closes the connection of a node that was replaced, after its last call.
+func (n *nodes) release(node *node) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	if n.leader != nil {
-		return n.leader
+	if node.users--; node.users == 0 {
+		delete(n.open, node)
+		// In the background, because it may wait for a dead peer. It fails only if the client has closed it before.
+		go node.connection.Close()
 	}
-	return n.all[0]
 }
 
 // follow publishes at the leader from now on, because other nodes only forward to it, and returns whether it does. A node whose
@@ -97,9 +112,9 @@ func (n *nodes) report(node *node, event Event) {
 	if event.Err != nil && event.Err.isOutage() {
 		n.leave(node)
 	}
-	if n.observe != nil {
+	if n.config.Observe != nil {
 		event.Node = node.address
-		n.observe(event)
+		n.config.Observe(event)
 	}
 }
 
@@ -113,14 +128,34 @@ func (n *nodes) failed(ctx context.Context, node *node, event Event, err error) 
 	return event.Err
 }
 
-// leave tries all other nodes before this one.
+// leave tries all other nodes before this one, and then this one on a new connection. Its address may be a name for several
+// nodes, or a proxy, so another connection may reach a node that works.
 func (n *nodes) leave(failed *node) {
+	if n.moveToEnd(failed) {
+		n.release(failed)
+	}
+}
+
+func (n *nodes) moveToEnd(failed *node) (replaced bool) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
+	index := slices.Index(n.all, failed)
+	if index < 0 {
+		return false // another call has replaced it
+	}
 	if n.leader == failed {
 		n.leader = nil
 	}
-	n.all = append(slices.DeleteFunc(n.all, func(node *node) bool { return node == failed }), failed)
+	next := failed
+	if time.Since(failed.created) >= shortestLife && !n.closed.Load() {
+		// Cannot fail: the same address and settings were accepted before.
+		if renewed, err := newNode(failed.address, n.config, grpc.WithDefaultServiceConfig(anyAddress)); err == nil {
+			next = renewed
+			n.open[next] = struct{}{}
+		}
+	}
+	n.all = append(slices.Delete(n.all, index, index+1), next)
+	return next != failed
 }
 
 func (n *nodes) close() error {
@@ -130,7 +165,7 @@ func (n *nodes) close() error {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	var failures []error
-	for _, node := range n.all {
+	for node := range n.open {
 		failures = append(failures, node.connection.Close())
 	}
 	return errors.Join(failures...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -58,6 +59,10 @@ type Publisher struct {
 	moving bool
 	// silence ends the current stream if the node does not answer in time.
 	silence *time.Timer
+	// largest is the size of the largest frame of the current stream.
+	largest int64
+	// retries belongs to the goroutine of run, which changes it during a stream only under the mutex.
+	retries *retries
 }
 
 // Pending is a published message whose answer may still be missing.
@@ -88,9 +93,11 @@ func (p *Publisher) Close() {
 }
 
 // Publish publishes one message without waiting for the answer. It blocks only while 10 MiB or 5,120 messages are unanswered,
-// at most until ctx ends. Do not change the body before the answer.
+// at most until ctx ends. It copies the body and the headers, so the caller may reuse them.
 func (p *Publisher) Publish(ctx context.Context, subject string, body []byte, options ...PublishOption) *Pending {
-	message := &Pending{request: p.client.keyed(p.client.request(ctx, subject, body, options)), answered: make(chan struct{})}
+	request := p.client.keyed(p.client.request(ctx, subject, slices.Clone(body), options))
+	request.Headers = maps.Clone(request.Headers)
+	message := &Pending{request: request, answered: make(chan struct{})}
 	if err := p.admit(ctx, message); err != nil {
 		message.answer(0, err)
 	} else {
@@ -132,24 +139,25 @@ func (p *Publisher) add(messages ...*Pending) {
 
 // run opens one stream after another while there are messages to send.
 func (p *Publisher) run() {
-	retries := newRetries(p.client.nodes)
+	p.retries = newRetries(p.client.nodes)
 	for p.awaitUnsent(p.ctx) {
-		node := p.client.nodes.toPublishAt()
+		node := p.client.nodes.acquire(true)
 		began := time.Now()
 		err := p.publishAt(node)
+		p.client.nodes.release(node)
 		if errors.Is(err, errMoved) {
 			continue
 		}
 		failure := p.client.nodes.failed(p.ctx, node, Event{Method: streamMethod}, err)
-		if p.client.nodes.answered.Load() && time.Since(began) > longestPause {
+		if p.client.nodes.answered.Load() && time.Since(began) > longestPause && failure.Code != codes.DeadlineExceeded {
 			// The stream lasted longer than any pause, so the next attempt may follow at once.
-			retries = newRetries(p.client.nodes)
+			p.retries = newRetries(p.client.nodes)
 		}
-		pause := retries.pauseAfter(failure)
-		hopeless := retries.isHopeless()
+		pause := p.retries.pauseAfter(failure)
+		hopeless := p.retries.isHopeless()
 		p.takeBack(failure, hopeless)
 		if hopeless {
-			retries = newRetries(p.client.nodes)
+			p.retries = newRetries(p.client.nodes)
 		}
 		time.Sleep(pause)
 	}
@@ -159,7 +167,8 @@ func (p *Publisher) run() {
 func (p *Publisher) publishAt(node *node) error {
 	ctx, cancel := context.WithCancelCause(p.ctx)
 	p.mutex.Lock()
-	p.silence = time.AfterFunc(min(attemptTimeout, p.client.nodes.timeout), func() { cancel(errSilent) })
+	p.largest = 0
+	p.silence = time.AfterFunc(p.allowance(), func() { cancel(errSilent) })
 	p.mutex.Unlock()
 	var sender sync.WaitGroup
 	stream, err := node.broker.PublishStream(ctx)
@@ -242,12 +251,13 @@ func (p *Publisher) nextFrame() *contract.PublishStreamRequest {
 	}
 	bytes := int64(0)
 	for _, message := range p.unanswered[p.sent:] {
-		bytes += message.bytes
-		if bytes > frameBytes && len(frame.Messages) > 0 {
+		if bytes+message.bytes > frameBytes && len(frame.Messages) > 0 {
 			break
 		}
+		bytes += message.bytes
 		frame.Messages = append(frame.Messages, message.request)
 	}
+	p.largest = max(p.largest, bytes)
 	owesAnswer := p.sent > 0
 	p.sent += len(frame.Messages)
 	if !owesAnswer {
@@ -259,10 +269,16 @@ func (p *Publisher) nextFrame() *contract.PublishStreamRequest {
 // watch restarts the timer that ends the stream if answers are missing for too long.
 func (p *Publisher) watch() {
 	if p.sent > 0 {
-		p.silence.Reset(min(attemptTimeout, p.client.nodes.timeout))
+		p.silence.Reset(p.allowance())
 	} else {
 		p.silence.Stop()
 	}
+}
+
+// allowance returns how long the next answer may take. Beyond the usual time, it ends with the oldest message's timeout.
+func (p *Publisher) allowance() time.Duration {
+	usual := min(attemptTimeout, p.client.nodes.timeout)
+	return max(usual, min(p.retries.allowance(p.largest), time.Until(p.unanswered[0].giveUpAt)))
 }
 
 // settle passes the answers to the oldest messages, in order. If this node cannot publish some of them now, but another may, they
@@ -270,6 +286,7 @@ func (p *Publisher) watch() {
 func (p *Publisher) settle(results []*contract.PublishResult, node *node) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
+	p.retries.timeouts = 0
 	var outage error
 	var elsewhere, later []*Pending
 	var pause time.Duration

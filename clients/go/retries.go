@@ -11,6 +11,11 @@ import (
 const (
 	firstPause   = 100 * time.Millisecond
 	longestPause = time.Second
+	// attemptTimeout limits one attempt at one node. A node that hangs must not use up the time of the others.
+	attemptTimeout = 3 * time.Second
+	// slowBytesPerSecond is 2 Mbit/s. On a slower link, a large message needs several attempts.
+	slowBytesPerSecond = 256 << 10
+	maxDoublings       = 10
 )
 
 // retries decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a
@@ -20,6 +25,8 @@ type retries struct {
 	failures int
 	// absences counts the attempts that found no node.
 	absences int
+	// timeouts counts the attempts that got no answer in time.
+	timeouts int
 	pause    time.Duration
 	giveUpAt time.Time
 }
@@ -29,6 +36,12 @@ func newRetries(nodes *nodes) *retries {
 }
 
 func (r *retries) left() time.Duration { return time.Until(r.giveUpAt) }
+
+// allowance returns how long a node may take to answer a request of this size. A slow link looks like a silent node, so the time
+// doubles with each attempt that was too short.
+func (r *retries) allowance(requestBytes int64) time.Duration {
+	return (attemptTimeout + time.Duration(requestBytes)*time.Second/slowBytesPerSecond) << min(r.timeouts, maxDoublings)
+}
 
 // isHopeless returns whether the client is closed, or its addresses are probably wrong.
 func (r *retries) isHopeless() bool {
@@ -57,8 +70,11 @@ func (r *retries) pauseAfter(failure *Error) time.Duration {
 		return failure.RetryAfter
 	}
 	r.failures++
-	if failure.Code == codes.Unavailable {
+	switch failure.Code {
+	case codes.Unavailable:
 		r.absences++
+	case codes.DeadlineExceeded:
+		r.timeouts++
 	}
 	if r.failures%r.nodes.count() != 0 {
 		return 0

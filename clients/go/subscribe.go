@@ -15,7 +15,8 @@ import (
 
 const subscribeMethod = "SubscribeBatches"
 
-// silence is how long a node may send nothing. After all messages were sent, a progress frame comes at least every 10 s.
+// silence is how long a stream may have no frame, unless the timeout is longer. A progress frame comes at least every 10 s, but a
+// large message on a slow link takes longer. Keepalive, which sees single bytes, ends a dead connection sooner.
 const silence = 25 * time.Second
 
 // errStopped means that the caller has left the loop.
@@ -49,7 +50,7 @@ func (c *Client) Subscribe(ctx context.Context, subject string, start Start, opt
 			option(&s)
 		}
 		for {
-			node := c.nodes.current()
+			node := c.nodes.acquire(false)
 			err := s.follow(ctx, node, func(message Message) bool { return yield(message, nil) })
 			if errors.Is(err, errStopped) {
 				return
@@ -75,8 +76,9 @@ type subscription struct {
 // follow delivers messages until the stream breaks, and returns the reason; errStopped if the caller has left the loop.
 func (s *subscription) follow(ctx context.Context, node *node, deliver func(Message) bool) (err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	watchdog := time.AfterFunc(min(attemptTimeout, s.retries.left()), func() { cancel(errSilent) })
+	watchdog := time.AfterFunc(min(s.retries.allowance(0), s.retries.left()), func() { cancel(errSilent) })
 	served := false
+	defer s.nodes.release(node)
 	defer func() {
 		watchdog.Stop()
 		cancel(nil)
@@ -96,7 +98,7 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 		return err
 	}
 	for {
-		watchdog.Reset(silence)
+		watchdog.Reset(max(silence, s.nodes.timeout))
 		batch, err := stream.Recv()
 		// The time that the caller needs for a message does not count as silence of the node.
 		watchdog.Stop()

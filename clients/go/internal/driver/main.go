@@ -32,7 +32,9 @@ type driver struct {
 
 func main() {
 	d := driver{ctx: context.Background()}
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, 8<<20)
+	for lines.Scan() {
 		words := strings.Split(lines.Text(), " ")
 		if answer, err := d.run(words[0], words[1], words[2:]); err != nil {
 			fmt.Println("answer error", raftbroker.ReasonOf(err), err)
@@ -60,6 +62,12 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 		return errors.Is(err, context.Canceled), nil
 	case "stream":
 		return d.stream(subject, number(rest[0]))
+	case "pipe":
+		publisher := d.client.NewPublisher()
+		defer publisher.Close()
+		return publisher.Publish(d.ctx, subject, []byte(rest[0])).ID(d.ctx)
+	case "awkward":
+		return "ok", d.awkward(subject)
 	case "fetch":
 		message, err := d.client.Fetch(d.ctx, subject, number(rest[0]))
 		return fmt.Sprint(message.ID, " ", string(message.Body), " ", message.Headers["traceparent"]), err
@@ -101,7 +109,7 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 	case "ungroup":
 		return "ok", d.client.Groups().Delete(d.ctx, subject)
 	case "consume":
-		return "ok", d.consume(subject, int(number(rest[0])))
+		return "ok", d.consume(subject, int(number(rest[0])), millis(rest[1]))
 	}
 	panic("no command " + command)
 }
@@ -151,6 +159,20 @@ func (d *driver) stream(subject string, count int64) (string, error) {
 	return strings.Join(ids, ","), nil
 }
 
+func (d *driver) awkward(subject string) error {
+	if _, err := d.client.Publish(d.ctx, subject, nil, raftbroker.WithKey("\xff")); err == nil {
+		return errors.New("accepted a key that is not UTF-8")
+	}
+	publisher := d.client.NewPublisher()
+	defer publisher.Close()
+	body, headers := []byte("abcd"), map[string]string{"h": "v"}
+	message := publisher.Publish(d.ctx, subject, body, raftbroker.WithHeaders(headers))
+	clear(body)
+	clear(headers)
+	_, err := message.ID(d.ctx)
+	return err
+}
+
 func (d *driver) subscribe(subject string, from int64) {
 	start := raftbroker.FromNow()
 	if from > 0 {
@@ -190,7 +212,7 @@ func (d *driver) first(subject string, start raftbroker.Start) raftbroker.Messag
 	panic("the subscription ended without an error")
 }
 
-func (d *driver) consume(group string, concurrency int) error {
+func (d *driver) consume(group string, concurrency int, drainTimeout time.Duration) error {
 	ctx, stop := signal.NotifyContext(d.ctx, syscall.SIGTERM)
 	defer stop()
 	idle := func(status *raftbroker.GroupStatus) { fmt.Println("idle", int(status.GetIdleBecause())) }
@@ -208,11 +230,16 @@ func (d *driver) consume(group string, concurrency int) error {
 		case body == "hold":
 			m.Extend(time.Minute)
 			d.first(group, raftbroker.FromEarliest())
+		case body == "close":
+			go d.client.Close()
+			for range d.client.Subscribe(ctx, group, raftbroker.FromEarliest()) {
+				break
+			}
 		case body == "hang" && m.Attempt == 1:
 			<-ctx.Done()
 		}
 		return ctx.Err()
-	}, raftbroker.Concurrency(concurrency), raftbroker.OnStatus(idle))
+	}, raftbroker.Concurrency(concurrency), raftbroker.DrainTimeout(drainTimeout), raftbroker.OnStatus(idle))
 }
 
 func (d *driver) list(prefix string) (string, error) {
