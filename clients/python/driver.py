@@ -1,15 +1,18 @@
 """Lets the tests use the client, with --blocking the one for threads. Their class ClientDriver defines the commands."""
 
 import asyncio
+import multiprocessing
+import pickle
 import signal
 import sys
 import threading
-from collections.abc import Awaitable
-from contextlib import aclosing
+from collections.abc import Awaitable, Generator, Iterable
+from concurrent.futures import Future
+from contextlib import aclosing, closing, suppress
 from contextvars import ContextVar
 from datetime import timedelta
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from raftbroker import (
     BlockingClient,
@@ -44,6 +47,33 @@ async def result(value: Awaitable[T] | T) -> T:
 
 def described(subject: SubjectDescription) -> str:
     return f"{subject.last_id} {subject.settings.max_messages}"
+
+
+def lazy(_: Delivery) -> Generator[None, None, None]:
+    yield
+
+
+def fork(subject: str, address: str) -> str:
+    """Returns what children get from the parent's client, from a pickled copy, and while the parent subscribes."""
+
+    def in_child(client: BlockingClient, to: str) -> object:
+        def publish() -> None:
+            try:
+                sender.send(client.publish(to, "child"))
+            except (BrokerError, RuntimeError) as error:
+                sender.send(error)
+
+        receiver, sender = multiprocessing.Pipe(duplex=False)
+        multiprocessing.get_context("fork").Process(target=publish).start()
+        answer = receiver.recv()
+        return answer.reason if isinstance(answer, BrokerError) else answer
+
+    with BlockingClient([address]) as client, pickle.loads(pickle.dumps(client)) as copy:
+        answers = [client.publish(subject, "parent"), in_child(client, subject), in_child(client, subject)]
+        answers += [in_child(copy, subject), in_child(client, "a..b"), client.publish(subject, "parent")]
+        with closing(client.subscribe(subject, Start.earliest())) as messages:
+            next(messages)
+            return " ".join(map(str, [*answers, in_child(client, subject)]))
 
 
 class Driver:
@@ -91,7 +121,18 @@ class Driver:
             case "ungroup":
                 await result(self.client.groups.delete(subject))
             case "consume":
-                await self.consume(subject, int(rest[0]))
+                await self.consume(subject, int(rest[0]), int(rest[1]))
+            case "pipe":
+                return (await self.stream(subject, rest))[0]
+            case "awkward":
+                return await self.awkward(subject)
+            case "trap":
+                signal.signal(signal.SIGTERM, lambda *_: print("trapped SIGTERM", flush=True))
+            case "lazy":
+                handler: Any = lazy
+                await result(self.client.consume(subject, handler))
+            case "fork":
+                return fork(subject, rest[0])
             case "leave":
                 return await self.leave(subject, rest[0])
             case _:
@@ -142,12 +183,26 @@ class Driver:
             return True
         return False
 
-    async def stream(self, subject: str, bodies: range) -> list[int]:
+    async def stream(self, subject: str, bodies: Iterable[object]) -> list[int]:
         if isinstance(self.client, Client):
             async with self.client.publisher() as publisher:
                 return await asyncio.gather(*[await publisher.publish(subject, str(body)) for body in bodies])
         with self.client.publisher() as blocking:
             return [answer.result() for answer in [blocking.publish(subject, str(body)) for body in bodies]]
+
+    async def awkward(self, subject: str) -> str:
+        refused: list[Any] = [(None, {}), (bytearray(1), {}), ("\ud800", {}), ("", {"key": 0})]
+        for body, options in [*refused, ("", {"key": "\ud800"}), ("", {"headers": {"h": "\ud800"}})]:
+            with suppress(TypeError, ValueError):
+                return f"accepted {await result(self.client.publish(subject, body, **options))}: {body!a} {options!a}"
+        if isinstance(client := self.client, Client):
+            await client.publish(subject, "abcd", headers={"h": "v"})
+            return "ok"
+        fetched: Future[Message] = Future()
+        with client.publisher() as publisher:
+            answer = publisher.publish(subject, "abcd", headers={"h": "v"})
+            answer.add_done_callback(lambda id: fetched.set_result(client.fetch(subject, id.result())))
+        return "ok" if fetched.done() else "the callback has not run"
 
     async def append(self, subject: str, last_id: int, millis: int) -> str:
         options = PublishOptions(expected_last_id=last_id, deliver_after_seconds=millis / 1000)
@@ -168,7 +223,7 @@ class Driver:
         async with aclosing(self.client.subscribe(subject, start)) as messages:
             return await anext(messages)
 
-    async def consume(self, group: str, concurrency: int) -> None:
+    async def consume(self, group: str, concurrency: int, drain_millis: int) -> None:
         async def handle(message: Delivery) -> None:
             say("handling", message.subject, message.id, message.attempt, message.last_failure)
             match message.body:
@@ -182,16 +237,23 @@ class Driver:
                 case b"hold":
                     message.extend(60)
                     await self.first(group, Start.earliest())
+                case b"close":
+                    if isinstance(self.client, Client):
+                        self.closing = asyncio.create_task(self.client.close())
+                    else:
+                        threading.Thread(target=self.client.close).start()
+                    await self.first(group, Start.earliest())
                 case b"hang":
                     while message.attempt == 1 and not message.is_lost:  # noqa: ASYNC110 (there is only this flag)
                         await asyncio.sleep(0.01)
 
         options = ConsumeOptions(on_status=lambda status: say("idle", status.idle_because))
+        options["drain_timeout"] = drain_millis / 1000
         earlier = signal.getsignal(signal.SIGTERM)
         if isinstance(self.client, Client):
             await self.client.consume(group, handle, concurrency=concurrency, **options)
         else:
-            self.client.consume(group, lambda m: asyncio.run(handle(m)), concurrency=concurrency, **options)
+            self.client.consume(group, handle, concurrency=concurrency, **options)
         assert signal.getsignal(signal.SIGTERM) == earlier
 
     async def leave(self, group: str, how: str) -> str:

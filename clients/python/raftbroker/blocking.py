@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import logging
 import sys
 import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
-from concurrent.futures import Future
-from contextlib import closing
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing, suppress
 from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
 
+from raftbroker.background import BACKGROUND
 from raftbroker.calls import batches
 from raftbroker.client import Client
 from raftbroker.contract.admin_pb2 import SubjectDescription
@@ -21,7 +23,7 @@ from raftbroker.message import Message, Start, messages_of
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler
 from raftbroker.publisher import Publisher
 from raftbroker.subjects import Subjects
-from raftbroker.worker import LEFT_EARLY, Worker, settling
+from raftbroker.worker import LEFT_EARLY, Worker, completion, is_unfinished, settling
 
 _Inner = TypeVar("_Inner")
 _Result = TypeVar("_Result")
@@ -29,36 +31,20 @@ _Arguments = ParamSpec("_Arguments")
 _Handler = Callable[[Delivery], object]
 
 _GROUP_BYTES = 64 << 10
-_STARTING = threading.Lock()
+_CALLBACKS = "raftbroker-callbacks"
+_wait = BACKGROUND.wait
 
 
-@functools.cache
-def _loop() -> asyncio.AbstractEventLoop:
-    """Returns the loop of all blocking clients. gRPC would wake each of several loops for the events of all."""
-    loop = asyncio.new_event_loop()
-    threading.Thread(target=loop.run_forever, name="raftbroker", daemon=True).start()
-    return loop
+def _create(constructor: Callable[[], _Result]) -> _Result:
+    async def create() -> _Result:
+        return constructor()
 
-
-def _wait(work: Awaitable[_Result]) -> _Result:
-    async def run() -> _Result:
-        return await work
-
-    with _STARTING:
-        future = asyncio.run_coroutine_threadsafe(run(), _loop())
-    try:
-        return future.result()
-    finally:
-        future.cancel()  # after Ctrl-C, the work must not continue
-
-
-async def _create(constructor: Callable[[], _Result]) -> _Result:
-    return constructor()
+    return _wait(create)
 
 
 def _iterate(items: AsyncGenerator[_Result, None]) -> Generator[_Result, None, None]:
     """Yields the items. If the caller stops early, asyncio closes their generator with its last reference."""
-    while (item := _wait(anext(items, None))) is not None:
+    while (item := _wait(lambda: anext(items, None))) is not None:
         yield item
 
 
@@ -72,17 +58,20 @@ def _blocking(
 ) -> Callable[Concatenate[_Wrapper[_Inner], _Arguments], _Result]:
     @functools.wraps(method)
     def wait(self: _Wrapper[_Inner], /, *args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Result:
-        return _wait(method(self._inner, *args, **kwargs))
+        return _wait(lambda: method(self._inner, *args, **kwargs))
 
     return wait
 
 
 class BlockingClient(_Wrapper[Client]):
-    """A `Client` whose methods wait for their results. Any thread may use it. In a program that forks, create the first
-    one after the fork."""
+    """A `Client` whose methods wait for their results. Any thread may use it.
+
+    A forked child may use it, or a new one, if the parent had no call, subscription, publisher or worker open at the
+    fork. Otherwise, calls in the child raise RuntimeError. A pickled copy is a new client with the same settings."""
 
     def __init__(self, addresses: Sequence[str], **options: Unpack[ClientOptions]) -> None:
-        super().__init__(_wait(_create(lambda: Client(addresses, **options))))
+        super().__init__(Client(addresses, **options))
+        BACKGROUND.clients.add(self._inner._nodes)
         self.subjects = BlockingSubjects(self._inner.subjects)
         self.groups = BlockingGroups(self._inner.groups)
 
@@ -92,6 +81,10 @@ class BlockingClient(_Wrapper[Client]):
     reserve = _blocking(Client.reserve)
     close = _blocking(Client.close)
 
+    def __reduce__(self) -> tuple[object, ...]:
+        nodes = self._inner._nodes
+        return functools.partial(type(self), **nodes.options), (nodes.addresses,)
+
     def __enter__(self) -> Self:
         return self
 
@@ -100,7 +93,7 @@ class BlockingClient(_Wrapper[Client]):
 
     def publisher(self) -> BlockingPublisher:
         """Returns a stream for many publishes, more than some hundred a second. Close it before the client."""
-        return BlockingPublisher(_wait(_create(self._inner.publisher)))
+        return BlockingPublisher(_create(self._inner.publisher))
 
     def subscribe(
         self, subject: str, start: Start | None = None, *, on_progress: Callable[[int], None] | None = None
@@ -122,11 +115,13 @@ class BlockingClient(_Wrapper[Client]):
         self, group: str, handler: _Handler | None = None, *, concurrency: int = 1, **options: Unpack[ConsumeOptions]
     ) -> Generator[Delivery, None, None] | None:
         """Works for a group like `Client.consume`. Handlers run on `concurrency` threads, and Ctrl-C drains them. To
-        drain from another thread, close the client. `on_status` must not call the client."""
+        drain from another thread, close the client. `on_status` must not call the client.
+
+        An `async def` handler gets a new event loop for each message."""
         require_handler(handler, concurrency)
 
         def start() -> Worker:
-            return _wait(_create(lambda: self._inner._worker(group, concurrency, options)))
+            return _create(lambda: self._inner._worker(group, concurrency, options))
 
         if handler is None:
             return _messages(start)
@@ -138,7 +133,7 @@ def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
     worker = start()
     with worker.draining_on_sigterm():
         try:
-            while message := _wait(worker.next()):
+            while message := _wait(worker.next):
                 failure: str | None = LEFT_EARLY
                 try:
                     yield message
@@ -147,15 +142,19 @@ def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
                     worker.loop.call_soon_threadsafe(worker.finish, message._outcome(failure))
         finally:
             if not sys.is_finalizing():  # the loop's thread has stopped by then
-                _wait(worker.close())
+                _wait(worker.close)
 
 
 def _handle(worker: Worker, handler: _Handler) -> None:
     def work() -> None:
         try:
-            while message := _wait(worker.next()):
-                with settling(message, lambda outcome: worker.loop.call_soon_threadsafe(worker.finish, outcome)):
-                    handler(message)
+            while message := _wait(worker.next):
+                with (
+                    suppress(asyncio.CancelledError),
+                    settling(message, lambda outcome: worker.loop.call_soon_threadsafe(worker.finish, outcome)),
+                ):
+                    if is_unfinished(result := handler(message)):
+                        asyncio.run(completion(result, message, worker))
         finally:
             worker.loop.call_soon_threadsafe(worker.drain)  # a handler may have called sys.exit
 
@@ -164,9 +163,33 @@ def _handle(worker: Worker, handler: _Handler) -> None:
             for _ in range(worker.concurrency):
                 # Daemons, so that a handler that hangs does not keep the process alive.
                 threading.Thread(target=work, name="raftbroker-handler", daemon=True).start()
-            _wait(asyncio.wait([worker.task]))
+            _wait(lambda: asyncio.wait([worker.task]))
         finally:
-            _wait(worker.close())
+            _wait(worker.close)
+
+
+class _Answer(Future[int]):
+    """A future whose callbacks run on another thread than the loop, so that they may block and call the client."""
+
+    def __init__(self, callbacks: ThreadPoolExecutor) -> None:
+        super().__init__()
+        self._callbacks = callbacks
+        self.set_running_or_notify_cancel()
+
+    def add_done_callback(self, fn: Callable[[Future[int]], object]) -> None:
+        def call() -> None:
+            try:
+                fn(self)
+            except Exception:
+                logging.getLogger("raftbroker").exception("the callback of a publish failed")
+
+        def hand_over(_: object) -> None:
+            try:
+                self._callbacks.submit(call)
+            except RuntimeError:  # the publisher is closed, or Python is exiting
+                call()
+
+        super().add_done_callback(fn if self.done() else hand_over)
 
 
 class BlockingPublisher:
@@ -174,6 +197,8 @@ class BlockingPublisher:
 
     def __init__(self, inner: Publisher) -> None:
         self._inner = inner
+        self._loop = BACKGROUND.loop
+        self._callbacks = ThreadPoolExecutor(1, _CALLBACKS)
         self._turn = asyncio.Lock()  # keeps the order of the groups
         self._room = threading.Condition()  # guards the next group
         self._group: list[tuple[PublishRequest, Future[int]]] = []
@@ -186,22 +211,29 @@ class BlockingPublisher:
         self.close()
 
     def publish(self, subject: str, body: bytes | str, **options: Unpack[PublishOptions]) -> Future[int]:
-        """Publishes like `Publisher.publish`. Callbacks of the future must not call the client."""
+        """Publishes like `Publisher.publish`. Callbacks of the futures run in order, on a thread of the publisher."""
+        self._require_usable()
         request = self._inner._requests.build(subject, body, options)
-        answer: Future[int] = Future()
-        answer.set_running_or_notify_cancel()
+        answer = _Answer(self._callbacks)
         with self._room:
             self._room.wait_for(lambda: self._bytes < _GROUP_BYTES)
             if not self._group:
-                asyncio.run_coroutine_threadsafe(self._hand_over(), _loop())
+                asyncio.run_coroutine_threadsafe(self._hand_over(), self._loop)
             self._group.append((request, answer))
             self._bytes += request.ByteSize()
         return answer
 
     def close(self) -> None:
-        """Waits until all messages are answered or have failed, then ends the stream."""
-        _wait(self._hand_over())
-        _wait(self._inner.close())
+        """Waits until all messages are answered or have failed, and for their callbacks. Ends the stream."""
+        self._require_usable()
+        _wait(self._hand_over)
+        _wait(self._inner.close)
+        self._callbacks.shutdown(wait=not threading.current_thread().name.startswith(_CALLBACKS))
+
+    def _require_usable(self) -> None:
+        BACKGROUND.require_other_thread()
+        if self._loop is not BACKGROUND.loop:
+            raise RuntimeError("the publisher belongs to the parent process; create one after the fork")
 
     async def _hand_over(self) -> None:
         async with self._turn:

@@ -12,7 +12,7 @@ from google.protobuf.message import Message
 from raftbroker.contract.broker_pb2 import MessageResponse
 from raftbroker.errors import BrokerError
 from raftbroker.message import Start
-from raftbroker.nodes import ATTEMPT_TIMEOUT, Nodes
+from raftbroker.nodes import Nodes
 from raftbroker.options import Event
 from raftbroker.retries import Retries
 
@@ -23,17 +23,18 @@ async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *
     """Sends a request to one node after another until a node answers or refuses, or the time is over. With `once`, it
     is not sent again after a node may have received it."""
     method = path.rpartition("/")[2]
+    encoded = request.SerializeToString()
     retries = Retries(nodes)
     while True:
         node = nodes.to_publish_at if method == "Publish" else nodes.current
         began = time.monotonic()
-        seconds = min(ATTEMPT_TIMEOUT, retries.left)
+        seconds = min(retries.allowance(len(encoded)), retries.left)
         final = False
         try:
             if once:
                 await node.connect(seconds)
                 final, seconds = True, retries.left
-            answer = kind.FromString(await node.ask(path, request.SerializeToString(), seconds))
+            answer = kind.FromString(await node.ask(path, encoded, seconds))
         except BrokerError as failure:
             nodes.report(node, Event(method, node.address, 0, time.monotonic() - began, failure))
             if final and failure.may_have_happened:
@@ -50,8 +51,9 @@ async def batches(nodes: Nodes, subject: str, start: Start) -> AsyncGenerator[Se
     while True:
         node = nodes.current
         served = False
+        seconds = min(retries.allowance(), retries.left)
         try:
-            async with aclosing(node.batches(subject, start, min(ATTEMPT_TIMEOUT, retries.left))) as received:
+            async with aclosing(node.batches(subject, start, seconds, nodes.silence)) as received:
                 async for frames in received:
                     served = True
                     start = start.after(frames)

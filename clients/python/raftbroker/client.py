@@ -31,7 +31,7 @@ class Client:
 
     It connects on first use and tries the addresses (host:port) in the given order. If you run many clients, shuffle
     the addresses to spread the load. Until a node has answered once, a call fails as soon as no address accepts a
-    connection. Later, calls wait for the nodes to return. Use it only in the event loop in which it was created:
+    connection. Later, calls wait for the nodes to return. Use it only in the event loop in which it was first used:
 
         async with Client(["127.0.0.1:9091", "127.0.0.1:9092", "127.0.0.1:9093"]) as client:
             id = await client.publish("orders", b"hello")
@@ -45,6 +45,9 @@ class Client:
         self.groups = Groups(self._nodes)
         self._workers: set[Worker] = set()
 
+    def __reduce__(self) -> tuple[object, ...]:
+        return partial(type(self), **self._nodes.options), (self._nodes.addresses,)
+
     async def __aenter__(self) -> Self:
         return self
 
@@ -54,10 +57,12 @@ class Client:
     async def close(self) -> None:
         """Drains the workers, then ends all calls and connections."""
         try:
-            for worker in self._workers:
+            # Those of another loop were inherited in a fork.
+            workers = [worker for worker in self._workers if worker.loop is asyncio.get_running_loop()]
+            for worker in workers:
                 worker.drain()
-            if self._workers:
-                await asyncio.wait([worker.task for worker in self._workers])
+            if workers:
+                await asyncio.wait([worker.task for worker in workers])
         finally:
             await self._nodes.close()
 
@@ -130,12 +135,13 @@ class Client:
 
         Leaving the loop retries its message, because an exception and a `break` look the same from here. To acknowledge
         with a `break`, put it inside `with message:`. A handler acknowledges by returning. If it raises an exception,
-        that is logged, the message is retried, and the worker continues.
+        that is logged, the message is retried, and the worker continues. If it returns an awaitable or a future, the
+        worker waits for that too. A generator would never run: its message is released, and TypeError is raised.
 
         SIGTERM, cancelling the handler form and closing the client drain the worker: it starts no further message, and
         ends when the others are settled. If its node fails, it keeps its messages and searches for another node without
         a time limit. It raises BrokerError if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, or
-        if draining exceeds the timeout; running handlers are then cancelled.
+        if draining exceeds `drain_timeout`; running handlers are then cancelled.
         """
         require_handler(handler, concurrency)
         start = partial(self._worker, group, concurrency, options)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 
 import grpc
@@ -11,8 +12,9 @@ from google.rpc.status_pb2 import Status
 # A killed node cancels its calls.
 _OUTAGES = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED, grpc.StatusCode.CANCELLED}
 
-# gRPC reports an INTERNAL error with this text if the connection breaks while a message is being written.
-_BROKEN_WRITE = "Internal error from Core"
+# gRPC reports an INTERNAL error with such a text if the connection breaks while a message is being written, or if a
+# proxy loses its node and resets the stream.
+_BROKEN = re.compile("^Internal error from Core|RST_STREAM")
 
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
 
@@ -45,13 +47,17 @@ class BrokerError(Exception):
         kind = f"{code.name} {self.reason}".strip()
         super().__init__(f"{node}: {kind}: {message}")
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """Lets the error travel between processes. By default, pickle would pass only the text to the constructor."""
+        return type(self), (self.node, self.code, self.message), {**vars(self), "args": self.args}
+
     @classmethod
     def of(cls, error: grpc.aio.AioRpcError, node: str) -> BrokerError:
         trailers = dict(error.trailing_metadata())
         details = trailers.get("grpc-status-details-bin", b"")
         message = error.details() or "no description"
-        code = grpc.StatusCode.UNAVAILABLE if message.startswith(_BROKEN_WRITE) else error.code()
-        return cls(node, code, message, details)
+        broken = error.code() is grpc.StatusCode.INTERNAL and _BROKEN.search(message)
+        return cls(node, grpc.StatusCode.UNAVAILABLE if broken else error.code(), message, details)
 
     @classmethod
     def refusal(cls, status: Status, node: str) -> BrokerError:

@@ -1,43 +1,19 @@
-"""The nodes of a cluster, and the connections to them."""
+"""The nodes of a cluster."""
 
 from __future__ import annotations
 
-import asyncio
 import logging
-import re
-from collections.abc import AsyncGenerator, Iterator, Sequence
-from contextlib import contextmanager
+import time
+from collections.abc import Sequence
+from weakref import WeakSet
 
 import grpc
 
-from raftbroker.contract.broker_pb2 import MessageResponse
-from raftbroker.contract.broker_pb2_grpc import BrokerStub
-from raftbroker.errors import BrokerError
-from raftbroker.message import Start
+from raftbroker.node import SILENCE, Node
 from raftbroker.options import ClientOptions, Event
 
-ATTEMPT_TIMEOUT = 3.0
-"""Limits one attempt at one node, in seconds. A node that hangs must not use up the time of the others."""
-
-SILENCE = 25.0
-"""For how many seconds a node may send nothing on a subscription. After all messages were sent, a progress frame comes
-at least every 10 s."""
-
-_CHANNEL_OPTIONS = [
-    # A connection that was silent for 20 s is pinged, and closed if no answer comes within 5 s. Nodes disconnect
-    # clients that ping more often than every 10 s.
-    ("grpc.keepalive_time_ms", 20_000),
-    ("grpc.keepalive_timeout_ms", 5_000),
-    # No limit for the pings on a quiet subscription. By default, gRPC stops after two.
-    ("grpc.http2.max_pings_without_data", 0),
-    # gRPC's own pause between connection attempts. By default it grows to two minutes, during which the client would
-    # not use a node that is back.
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.min_reconnect_backoff_ms", 2_000),
-    ("grpc.max_reconnect_backoff_ms", 2_000),
-    # Above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
-    ("grpc.max_receive_message_length", 16 << 20),
-]
+_SHORTEST_LIFE = 1.0
+"""How many seconds a connection gets before it is replaced. Many calls may fail at the same time."""
 
 
 class Nodes:
@@ -50,6 +26,8 @@ class Nodes:
         self.timeout = options.get("timeout", 30.0)
         if self.timeout <= 0:
             raise ValueError(f"the timeout is {self.timeout}; it must be above 0")
+        self.silence = max(SILENCE, self.timeout)
+        self.options = options
         self._observe = options.get("observe")
         # Whether any node has ever answered, which shows that the addresses are right.
         self.answered = False
@@ -57,9 +35,15 @@ class Nodes:
         # In the order in which to try them: a node that fails becomes the last one.
         self._nodes = [Node(address, options) for address in addresses]
         self._leader: Node | None = None
+        # Also has the nodes that were replaced, while calls use them.
+        self.all = WeakSet(self._nodes)
 
     def __len__(self) -> int:
         return len(self._nodes)
+
+    @property
+    def addresses(self) -> list[str]:
+        return [node.address for node in self._nodes]
 
     @property
     def current(self) -> Node:
@@ -74,7 +58,7 @@ class Nodes:
         """Publishes at the leader from now on, because other nodes only forward to it, and returns whether it does. A
         node whose address the client was not given, or to which it is not connected, may be out of reach."""
         for node in self._nodes:
-            if node.address == address:
+            if node.address == address and not self.closed:
                 # If it is not connected yet, this connects it, and a later answer names it again.
                 if node.channel.get_state(try_to_connect=True) is not grpc.ChannelConnectivity.READY:
                     return False
@@ -96,83 +80,21 @@ class Nodes:
             logging.getLogger("raftbroker").exception("the observer failed")
 
     def leave(self, node: Node) -> None:
-        """Tries all other nodes before this one."""
+        """Tries all other nodes before this one, and then this one on a new connection. Its address may be a name for
+        several nodes, or a proxy, so another connection may reach a node that works."""
+        if node not in self._nodes:
+            return  # Another call has replaced it.
         if node is self._leader:
             self._leader = None
         self._nodes.remove(node)
+        if time.monotonic() - node.created >= _SHORTEST_LIFE and not self.closed:
+            node.retire()
+            node = Node(node.address, self.options, any_address=True)
+            self.all.add(node)
+            node.channel.get_state()  # creates the channel, because gRPC shuts down whenever it has none
         self._nodes.append(node)
 
     async def close(self) -> None:
         self.closed = True
-        for node in self._nodes:
-            await node.channel.close()
-
-
-class Node:
-    """One node and the connection to it."""
-
-    def __init__(self, address: str, options: ClientOptions) -> None:
-        if not re.fullmatch(r"(\[\S+]|[^:\s/,]+):\d{1,5}", address):
-            raise ValueError(f"{address!r} is not HOST:PORT; give each address separately")
-        self.address = address
-        self._token = options.get("token")
-        if tls := options.get("tls"):
-            credentials = grpc.ssl_channel_credentials(tls.ca, tls.key, tls.certificate)
-            self.channel = grpc.aio.secure_channel(address, credentials, options=_CHANNEL_OPTIONS)
-        else:
-            self.channel = grpc.aio.insecure_channel(address, options=_CHANNEL_OPTIONS)
-        self.broker = BrokerStub(self.channel)
-
-    def metadata(self) -> tuple[tuple[str, str], ...]:
-        try:
-            return (("authorization", f"Bearer {self._token()}"),) if self._token else ()
-        except Exception as error:
-            raise BrokerError(self.address, grpc.StatusCode.UNAUTHENTICATED, f"no token: {error}") from error
-
-    @contextmanager
-    def attempt(self) -> Iterator[None]:
-        """Converts the ways in which a call to this node fails to a BrokerError."""
-        try:
-            yield
-        except TimeoutError:
-            raise BrokerError(self.address, grpc.StatusCode.DEADLINE_EXCEEDED, "no answer in time") from None
-        except grpc.aio.AioRpcError as error:
-            raise BrokerError.of(error, self.address) from None
-        except (asyncio.CancelledError, grpc.aio.UsageError):
-            # When its channel closes, gRPC ends a call as if the caller's task had been cancelled.
-            if (task := asyncio.current_task()) and task.cancelling():
-                raise
-            raise BrokerError(self.address, grpc.StatusCode.CANCELLED, "the client is closed") from None
-
-    async def connect(self, seconds: float) -> None:
-        with self.attempt():
-            async with asyncio.timeout(seconds):
-                while (state := self.channel.get_state(try_to_connect=True)) is not grpc.ChannelConnectivity.READY:
-                    if state is grpc.ChannelConnectivity.TRANSIENT_FAILURE:
-                        raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "cannot connect")
-                    await self.channel.wait_for_state_change(state)
-
-    async def ask(self, path: str, request: bytes, seconds: float) -> bytes:
-        with self.attempt():
-            method: grpc.aio.UnaryUnaryMultiCallable[bytes, bytes] = self.channel.unary_unary(path)
-            return await method(request, timeout=seconds, metadata=self.metadata())
-
-    async def batches(
-        self, subject: str, start: Start, seconds: float
-    ) -> AsyncGenerator[Sequence[MessageResponse], None]:
-        """Subscribes within `seconds` and yields what the node sends. It ends only with a BrokerError."""
-        with self.attempt():
-            stream = self.broker.SubscribeBatches(start.request(subject), metadata=self.metadata())
-            try:
-                # The headers arrive when the subscription is in place.
-                async with asyncio.timeout(seconds):
-                    await stream.initial_metadata()
-                while True:
-                    # Limits only the wait for the node, not the time that the caller needs for a frame.
-                    async with asyncio.timeout(SILENCE):
-                        batch = await stream.read()
-                    if batch is grpc.aio.EOF:
-                        raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "the node ended the subscription")
-                    yield batch.messages
-            finally:
-                stream.cancel()
+        for node in list(self.all):
+            await node.close()

@@ -40,8 +40,7 @@ class Event:
 
 class ClientOptions(TypedDict, total=False):
     timeout: float
-    """Seconds for a call with all its attempts, for a subscription's search for a node, and for a worker to drain;
-    default 30."""
+    """Seconds for a call with all its attempts, and for a subscription's search for a node; default 30."""
     tls: Tls
     """Encrypts the connections; default: no TLS."""
     token: Callable[[], str]
@@ -70,9 +69,12 @@ class PublishOptions(TypedDict, total=False):
 class ConsumeOptions(TypedDict, total=False):
     on_status: Callable[[GroupStatus], None]
     """Receives the group's backlog, and why the worker is idle, at least every 2 s. It must not block."""
+    drain_timeout: float
+    """Seconds that running handlers may take after the worker has begun to drain; default 30."""
     drain_on_sigterm: bool
-    """Whether SIGTERM drains the worker, instead of calling the earlier handler, which is restored afterwards; default
-    True. Python allows this only for a worker that is started in the main thread."""
+    """Whether SIGTERM drains the worker; default True. The program's own handler is called too. Without one, SIGTERM
+    ends the process if it still runs 3 s after the last worker has drained. Python allows all this only for a worker
+    that is started in the main thread."""
 
 
 def require_known(given: Mapping[str, object], known: frozenset[str]) -> None:

@@ -14,10 +14,11 @@ import grpc
 
 from raftbroker.contract.broker_pb2 import PublishRequest, PublishResult, PublishStreamRequest, PublishStreamResponse
 from raftbroker.errors import BrokerError
-from raftbroker.nodes import ATTEMPT_TIMEOUT, Node, Nodes
+from raftbroker.node import Node
+from raftbroker.nodes import Nodes
 from raftbroker.options import Event, PublishOptions
 from raftbroker.requests import Requests
-from raftbroker.retries import LONGEST_PAUSE, Retries
+from raftbroker.retries import ATTEMPT_TIMEOUT, LONGEST_PAUSE, Retries
 
 _WINDOW_BYTES = 10 << 20
 """Limits the unanswered messages. It also limits one message: every node refuses a message of this size, and a larger
@@ -57,6 +58,9 @@ class Publisher:
         self._added = asyncio.Event()
         # Ends the current stream if the node does not answer in time.
         self._silence: asyncio.Timeout
+        # The size of the largest frame of the current stream.
+        self._largest = 0
+        self._retries = Retries(nodes)
         # The used part of the window. Callers wait for their part one after the other.
         self._taken = 0
         self._turn = asyncio.Lock()
@@ -111,7 +115,6 @@ class Publisher:
 
     async def _run(self) -> None:
         """Opens one stream after another while there are messages to send."""
-        retries = Retries(self._nodes)
         while True:
             await self._await_unsent()
             node = self._nodes.to_publish_at
@@ -121,18 +124,20 @@ class Publisher:
                     await self._publish_at(node)
             except BrokerError as failure:
                 self._nodes.report(node, Event("PublishStream", node.address, error=failure))
-                if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE:
+                silent = failure.code is grpc.StatusCode.DEADLINE_EXCEEDED
+                if self._nodes.answered and time.monotonic() - began > LONGEST_PAUSE and not silent:
                     # The stream lasted longer than any pause, so the next attempt may follow at once.
-                    retries = Retries(self._nodes)
-                pause = retries.pause_after(failure)
-                self._take_back(failure, retries.is_hopeless)
-                if retries.is_hopeless:
-                    retries = Retries(self._nodes)
+                    self._retries = Retries(self._nodes)
+                pause = self._retries.pause_after(failure)
+                self._take_back(failure, self._retries.is_hopeless)
+                if self._retries.is_hopeless:
+                    self._retries = Retries(self._nodes)
                 await asyncio.sleep(pause)
 
     async def _publish_at(self, node: Node) -> None:
         """Sends the unanswered messages and all new ones to a node. Returns if the next stream starts at the leader."""
         stream = node.broker.PublishStream(metadata=node.metadata())
+        self._largest = 0
         writer = asyncio.create_task(self._write(stream))
         try:
             async with asyncio.timeout(None) as self._silence:
@@ -166,10 +171,11 @@ class Publisher:
         frame = PublishStreamRequest()
         size = 0
         for message in islice(self._unanswered, self._sent, None):
-            size += message.size
-            if size > _FRAME_BYTES and frame.messages:
+            if size + message.size > _FRAME_BYTES and frame.messages:
                 break
+            size += message.size
             frame.messages.append(message.request)
+        self._largest = max(self._largest, size)
         owes_answer = self._sent > 0
         self._sent += len(frame.messages)
         if not owes_answer:
@@ -178,13 +184,19 @@ class Publisher:
 
     def _watch(self) -> None:
         """Restarts the timer that ends the stream if answers are missing for too long."""
-        seconds = min(ATTEMPT_TIMEOUT, self._nodes.timeout)
         if not self._silence.expired():
-            self._silence.reschedule(asyncio.get_running_loop().time() + seconds if self._sent else None)
+            self._silence.reschedule(asyncio.get_running_loop().time() + self._allowance() if self._sent else None)
+
+    def _allowance(self) -> float:
+        """Returns how many seconds the next answer may take. Beyond the usual time, it ends with the oldest message's
+        timeout."""
+        left = self._unanswered[0].give_up_at - time.monotonic()
+        return max(min(ATTEMPT_TIMEOUT, self._nodes.timeout), min(self._retries.allowance(self._largest), left))
 
     def _settle(self, results: Sequence[PublishResult], node: Node) -> BrokerError | None:
         """Passes the answers to the oldest messages, in order. If this node cannot publish some of them now, but
         another may, they keep their places for the next node, and the reason is returned."""
+        self._retries.timeouts = 0
         outage: BrokerError | None = None
         elsewhere: list[_Pending] = []
         later: list[_Pending] = []

@@ -4,11 +4,24 @@ from __future__ import annotations
 
 import itertools
 import math
+import os
 import secrets
 from collections.abc import Callable
 
 from raftbroker.contract.broker_pb2 import PublishRequest
 from raftbroker.options import PublishOptions, require_known
+
+_process = secrets.token_hex(6)
+
+
+def _after_fork() -> None:
+    """Keeps a child from repeating the keys of its parent and siblings. Nodes would drop its messages as duplicates."""
+    global _process
+    _process = secrets.token_hex(6)
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)
 
 
 class Requests:
@@ -16,7 +29,7 @@ class Requests:
 
     def __init__(self, inject: Callable[[dict[str, str]], None] | None) -> None:
         self._inject = inject
-        self._origin = secrets.token_hex(12)
+        self._origin = secrets.token_hex(6)
         self._count = itertools.count(1)
 
     def build(self, subject: str, body: bytes | str, options: PublishOptions) -> PublishRequest:
@@ -24,6 +37,11 @@ class Requests:
         seconds = options.get("expiration_seconds", 0)
         if not 0 <= seconds < 2**31:
             raise ValueError(f"expiration_seconds is {seconds}; it must be 0 to {2**31 - 1}")
+        # Protobuf would take None for an empty body, and a buffer may change before a coroutine reads it.
+        if not isinstance(body, bytes | str):
+            raise TypeError(f"the body is of type {type(body).__name__}; give bytes or str")
+        if not isinstance(key := options.get("key", ""), str | None):
+            raise TypeError(f"the key is of type {type(key).__name__}; give str")
         headers: dict[str, str] = {}
         if self._inject:
             self._inject(headers)
@@ -31,7 +49,7 @@ class Requests:
         return PublishRequest(
             subject=subject,
             body=body.encode() if isinstance(body, str) else body,
-            idempotency_key=options.get("key") or f"#{self._origin}-{next(self._count):x}",
+            idempotency_key=key or f"#{_process}{self._origin}-{next(self._count):x}",
             headers=headers,
             expirationSeconds=math.ceil(seconds),
             expected_last_id=options.get("expected_last_id"),

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import logging
 import os
 import secrets
 import socket
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
+from concurrent.futures import Future
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 
@@ -16,7 +18,8 @@ import grpc
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.delivery import Delivery
 from raftbroker.errors import BrokerError
-from raftbroker.nodes import ATTEMPT_TIMEOUT, Node, Nodes
+from raftbroker.node import Node
+from raftbroker.nodes import Nodes
 from raftbroker.options import ConsumeOptions, Event, require_known
 from raftbroker.retries import LONGEST_PAUSE, Retries
 from raftbroker.runs import Runs
@@ -24,9 +27,6 @@ from raftbroker.sigterm import on_sigterm
 
 LEFT_EARLY = "the loop was left with an exception or a break"
 """A generator cannot tell the two apart, and an exception must never acknowledge."""
-
-_SILENCE = 6.0
-"""For how many seconds a node may send nothing. It sends a status every 2 s."""
 
 _FATAL = {
     grpc.StatusCode.INVALID_ARGUMENT,
@@ -46,6 +46,9 @@ class Worker:
         require_known(options, ConsumeOptions.__optional_keys__)
         if concurrency < 1:
             raise ValueError(f"the concurrency is {concurrency}; the minimum is 1")
+        self._drain_timeout = options.get("drain_timeout", 30.0)
+        if self._drain_timeout <= 0:
+            raise ValueError(f"drain_timeout is {self._drain_timeout}; it must be above 0")
         self.loop = asyncio.get_running_loop()
         self.concurrency = concurrency
         self._nodes = nodes
@@ -66,6 +69,7 @@ class Worker:
         self._idle: list[asyncio.Future[None]] = []
         self._to_write = asyncio.Event()
         self._deadline: asyncio.Timeout | None = None
+        self._mistake: Exception | None = None
         self.task = asyncio.create_task(self._run())
         self.task.add_done_callback(lambda _: self._wake(concurrency))
 
@@ -98,19 +102,26 @@ class Worker:
         self._to_write.set()
 
     def drain(self) -> None:
-        """Starts no further message. The worker ends when all settlements have results, or after the timeout."""
+        """Starts no further message. The worker ends when all settlements have results, or after the drain timeout."""
         if self._runs.draining or self.task.done():
             return
         self._runs.drain()
         self._to_write.set()
         self._wake(self.concurrency)
         if self._deadline:
-            self._deadline.reschedule(self.loop.time() + self._nodes.timeout)
+            self._deadline.reschedule(self.loop.time() + self._drain_timeout)
+
+    def refuse(self, mistake: Exception) -> None:
+        """Drains because the handler cannot work. `close` raises the mistake."""
+        self._mistake = mistake
+        self.drain()
 
     async def close(self) -> None:
         """Drains, and raises the error that has ended the worker, if any. Cancelling this ends the worker at once."""
         self.drain()
         await self.task
+        if self._mistake:
+            raise self._mistake
 
     def _wake(self, count: int) -> None:
         for _ in range(min(count, len(self._idle))):
@@ -136,7 +147,7 @@ class Worker:
             node = self._nodes.current
             try:
                 with node.attempt():
-                    return await self._consume_at(node)
+                    return await self._consume_at(node, min(retries.allowance(), self._nodes.timeout))
             except BrokerError as failure:
                 self._nodes.report(node, Event("Consume", node.address, error=failure))
                 if self._connected:
@@ -149,8 +160,8 @@ class Worker:
                     raise
                 await asyncio.sleep(pause)
 
-    async def _consume_at(self, node: Node) -> None:
-        """Works at one node. Returns when the worker has drained."""
+    async def _consume_at(self, node: Node, seconds: float) -> None:
+        """Works at one node, whose first frame must arrive within `seconds`. Returns when the worker has drained."""
         first = broker.ConsumeRequest(worker=self._self)
         first.worker.held.extend(self._runs.resume())
         self._self.reconnects += 1
@@ -159,7 +170,7 @@ class Worker:
         writer = asyncio.create_task(self._write(stream, first))
         try:
             while True:
-                async with asyncio.timeout(_SILENCE if self._connected else min(ATTEMPT_TIMEOUT, self._nodes.timeout)):
+                async with asyncio.timeout(self._nodes.silence if self._connected else seconds):
                     frame = await stream.read()
                 if frame is grpc.aio.EOF:
                     break
@@ -230,7 +241,7 @@ async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awai
         while message := await worker.next():
             # Something that the handler awaits may be cancelled. That retries the message, and must not end this task.
             with suppress(asyncio.CancelledError), settling(message, worker.finish):
-                await handler(message)
+                await completion(handler(message), message, worker)
 
     tasks = [asyncio.create_task(work()) for _ in range(worker.concurrency)]
     with worker.draining_on_sigterm():
@@ -242,6 +253,26 @@ async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awai
             finally:
                 for task in tasks:
                     task.cancel()
+
+
+def is_unfinished(result: object) -> bool:
+    """Returns whether a handler's result stands for work that is not done yet."""
+    return isinstance(result, Awaitable | Future | Generator | AsyncGenerator)
+
+
+async def completion(result: object, message: Delivery, worker: Worker) -> None:
+    """Waits for the work that a handler has returned, so that only finished work is acknowledged."""
+    while is_unfinished(result):
+        if isinstance(result, Future):
+            result = await asyncio.wrap_future(result)
+        elif inspect.isawaitable(result):
+            result = await result
+        else:
+            # A retry would fail again, until all messages of the group are parked.
+            message.release()
+            mistake = TypeError("the handler is a generator, whose code would never run; remove its yield")
+            worker.loop.call_soon_threadsafe(worker.refuse, mistake)
+            return
 
 
 @contextmanager

@@ -1,0 +1,94 @@
+"""The thread that runs all blocking clients. gRPC would wake each of several loops for the events of all."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import os
+import threading
+from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
+from typing import TypeVar
+from weakref import WeakSet
+
+from raftbroker.fork import is_grpc_running, require_grpc
+from raftbroker.nodes import Nodes
+
+_Result = TypeVar("_Result")
+
+_FORK_SECONDS = 5.0
+"""How long a fork waits for the loop, which a callback may block."""
+
+
+class Background:
+    """An event loop on a thread that starts with its first use. A forked child gets its own."""
+
+    def __init__(self) -> None:
+        self.clients: WeakSet[Nodes] = WeakSet()
+        self._reset()
+
+    def _reset(self) -> None:
+        self._lock = threading.Lock()
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._thread: threading.Thread | None = None
+        self._forked = threading.Event()
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        with self._lock:
+            if self._loop is None:
+                self._loop = asyncio.new_event_loop()
+                self._thread = threading.Thread(target=self._loop.run_forever, name="raftbroker", daemon=True)
+                self._thread.start()
+            return self._loop
+
+    def require_other_thread(self) -> None:
+        if threading.current_thread() is self._thread:
+            raise RuntimeError("observe, token and on_status run on the client's thread, and must not call the client")
+
+    def wait(self, work: Callable[[], Awaitable[_Result]]) -> _Result:
+        """Runs the work on the loop, and returns its result."""
+
+        async def run() -> _Result:
+            return await work()
+
+        self.require_other_thread()
+        require_grpc()
+        future = asyncio.run_coroutine_threadsafe(run(), self.loop)
+        try:
+            return future.result()
+        finally:
+            future.cancel()  # after Ctrl-C, the work must not continue
+
+    def _before_fork(self) -> None:
+        """Disconnects the clients if all are idle, and stops the loop until after the fork. They connect again."""
+        if self._loop is None or threading.current_thread() is self._thread:
+            return
+        self._forked = forked = threading.Event()
+        paused: Future[None] = Future()
+
+        async def pause() -> None:
+            nodes = [node for client in list(self.clients) for node in client.all]
+            if not any(node.calls for node in nodes):
+                for node in nodes:
+                    await node.disconnect()
+                await asyncio.sleep(0)  # the loop still holds the last call
+                if is_grpc_running():
+                    gc.collect()
+            paused.set_result(None)
+            forked.wait(_FORK_SECONDS)
+
+        asyncio.run_coroutine_threadsafe(pause(), self._loop)
+        paused.result(_FORK_SECONDS)
+
+    def _after_fork(self) -> None:
+        self._forked.set()
+
+
+BACKGROUND = Background()
+
+if hasattr(os, "register_at_fork"):
+    # Python calls this "before" ahead of the one in `fork`, which was registered earlier and sees the result.
+    os.register_at_fork(
+        before=BACKGROUND._before_fork, after_in_parent=BACKGROUND._after_fork, after_in_child=BACKGROUND._reset
+    )

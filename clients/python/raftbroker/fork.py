@@ -1,0 +1,47 @@
+"""gRPC's asyncio API has a thread for all channels of a process. A fork loses the thread, and nothing restarts it. So a
+child can use gRPC only if the parent had no channel at the fork; `background` arranges that for idle clients."""
+
+from __future__ import annotations
+
+import os
+import threading
+from weakref import WeakSet
+
+import grpc
+
+_channels: WeakSet[grpc.aio.Channel] = WeakSet()
+_inherited: list[grpc.aio.Channel] = []
+_was_running = _lost = False
+
+
+def track(channel: grpc.aio.Channel) -> None:
+    _channels.add(channel)
+
+
+def is_grpc_running() -> bool:
+    # gRPC does not offer this. Its thread ends when the last channel and call have been freed.
+    return any("_poll_wrapper" in thread.name for thread in threading.enumerate())
+
+
+def require_grpc() -> None:
+    """Raises RuntimeError if a call in this process would never end."""
+    if _lost:
+        raise RuntimeError(
+            "this process was forked while its parent used gRPC, which does not survive that; fork while no call, "
+            'subscription, publisher, worker or asyncio Client is open, or use multiprocessing\'s "spawn"'
+        )
+
+
+def _before() -> None:
+    global _was_running
+    _was_running = is_grpc_running()
+
+
+def _in_child() -> None:
+    global _lost
+    _lost |= _was_running
+    _inherited.extend(_channels)  # freeing the last channel would wait for the lost thread
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_before, after_in_child=_in_child)

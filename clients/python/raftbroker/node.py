@@ -1,0 +1,158 @@
+"""One address, and the connection to it."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import time
+from collections.abc import AsyncGenerator, Iterator, Sequence
+from contextlib import contextmanager
+
+import grpc
+
+from raftbroker.contract.broker_pb2 import MessageResponse
+from raftbroker.contract.broker_pb2_grpc import BrokerStub
+from raftbroker.errors import BrokerError
+from raftbroker.fork import require_grpc, track
+from raftbroker.message import Start
+from raftbroker.options import ClientOptions
+
+SILENCE = 25.0
+"""For how many seconds a stream may have no frame, unless the timeout is longer. A progress frame comes at least every
+10 s, but a large message on a slow link takes longer. Keepalive, which sees single bytes, ends a dead connection
+sooner."""
+
+_CHANNEL_OPTIONS = [
+    # A connection that was silent for 10 s is pinged, and closed if nothing comes within 3 s.
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 3_000),
+    # gRPC in fact applies this limit, and to all pings. Those that measure the bandwidth wait behind large messages on
+    # a slow link, so a fixed window replaces them.
+    ("grpc.http2.ping_timeout_ms", 3_000),
+    ("grpc.http2.bdp_probe", 0),
+    ("grpc.http2.lookahead_bytes", 4 << 20),
+    # No limit for the pings on a quiet subscription. By default, gRPC stops after two.
+    ("grpc.http2.max_pings_without_data", 0),
+    # gRPC's own pause between connection attempts. By default it grows to two minutes, during which the client would
+    # not use a node that is back.
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.min_reconnect_backoff_ms", 2_000),
+    ("grpc.max_reconnect_backoff_ms", 2_000),
+    # Above the highest limit for a body that a node can have (8 MiB). gRPC's default, 4 MiB, is not.
+    ("grpc.max_receive_message_length", 16 << 20),
+    # By default, a new channel would share the connection of the one that it replaces.
+    ("grpc.use_local_subchannel_pool", 1),
+]
+
+# A new connection must not always choose the same address of a name. gRPC itself skips one that does not answer.
+_ANY_ADDRESS = ("grpc.service_config", '{"loadBalancingConfig": [{"pick_first": {"shuffleAddressList": true}}]}')
+
+
+class Node:
+    """One address and one connection to it, which begins with its first use."""
+
+    def __init__(self, address: str, options: ClientOptions, *, any_address: bool = False) -> None:
+        if not re.fullmatch(r"(\[\S+]|[^:\s/,]+):\d{1,5}", address):
+            raise ValueError(f"{address!r} is not HOST:PORT; give each address separately")
+        self.address = address
+        self.created = time.monotonic()
+        self.calls = 0
+        self._token = options.get("token")
+        self._tls = options.get("tls")
+        self._settings = [*_CHANNEL_OPTIONS, _ANY_ADDRESS] if any_address else _CHANNEL_OPTIONS
+        self._channel: grpc.aio.Channel | None = None
+        self._retired = self._closed = False
+
+    @property
+    def channel(self) -> grpc.aio.Channel:
+        if self._closed:
+            raise BrokerError(self.address, grpc.StatusCode.CANCELLED, "the client is closed")
+        require_grpc()
+        if self._channel is None:
+            if tls := self._tls:
+                credentials = grpc.ssl_channel_credentials(tls.ca, tls.key, tls.certificate)
+                self._channel = grpc.aio.secure_channel(self.address, credentials, options=self._settings)
+            else:
+                self._channel = grpc.aio.insecure_channel(self.address, options=self._settings)
+            self._loop = asyncio.get_running_loop()
+            track(self._channel)
+        return self._channel
+
+    @property
+    def broker(self) -> BrokerStub:
+        return BrokerStub(self.channel)
+
+    async def disconnect(self) -> None:
+        """Ends the connection and its calls. The next call connects again."""
+        channel, self._channel = self._channel, None
+        if channel:
+            await channel.close()
+
+    async def close(self) -> None:
+        self._closed = True
+        await self.disconnect()
+
+    def retire(self) -> None:
+        """Ends the connection after its last call."""
+        self._retired = True
+        if self.calls == 0 and self._channel and not self._loop.is_closed():
+            self._disconnecting = self._loop.create_task(self.disconnect())
+
+    def metadata(self) -> tuple[tuple[str, str], ...]:
+        try:
+            return (("authorization", f"Bearer {self._token()}"),) if self._token else ()
+        except Exception as error:
+            raise BrokerError(self.address, grpc.StatusCode.UNAUTHENTICATED, f"no token: {error}") from error
+
+    @contextmanager
+    def attempt(self) -> Iterator[None]:
+        """Converts the ways in which a call to this node fails to a BrokerError."""
+        self.calls += 1
+        try:
+            yield
+        except TimeoutError:
+            raise BrokerError(self.address, grpc.StatusCode.DEADLINE_EXCEEDED, "no answer in time") from None
+        except grpc.aio.AioRpcError as error:
+            raise BrokerError.of(error, self.address) from None
+        except (asyncio.CancelledError, grpc.aio.UsageError):
+            # When its channel closes, gRPC ends a call as if the caller's task had been cancelled.
+            if (task := asyncio.current_task()) and task.cancelling():
+                raise
+            raise BrokerError(self.address, grpc.StatusCode.CANCELLED, "the client is closed") from None
+        finally:
+            self.calls -= 1
+            if self._retired:
+                self.retire()
+
+    async def connect(self, seconds: float) -> None:
+        with self.attempt():
+            async with asyncio.timeout(seconds):
+                while (state := self.channel.get_state(try_to_connect=True)) is not grpc.ChannelConnectivity.READY:
+                    if state is grpc.ChannelConnectivity.TRANSIENT_FAILURE:
+                        raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "cannot connect")
+                    await self.channel.wait_for_state_change(state)
+
+    async def ask(self, path: str, request: bytes, seconds: float) -> bytes:
+        with self.attempt():
+            method: grpc.aio.UnaryUnaryMultiCallable[bytes, bytes] = self.channel.unary_unary(path)
+            return await method(request, timeout=seconds, metadata=self.metadata())
+
+    async def batches(
+        self, subject: str, start: Start, seconds: float, silence: float
+    ) -> AsyncGenerator[Sequence[MessageResponse], None]:
+        """Subscribes within `seconds` and yields what the node sends. It ends only with a BrokerError."""
+        with self.attempt():
+            stream = self.broker.SubscribeBatches(start.request(subject), metadata=self.metadata())
+            try:
+                # The headers arrive when the subscription is in place.
+                async with asyncio.timeout(seconds):
+                    await stream.initial_metadata()
+                while True:
+                    # Limits only the wait for the node, not the time that the caller needs for a frame.
+                    async with asyncio.timeout(silence):
+                        batch = await stream.read()
+                    if batch is grpc.aio.EOF:
+                        raise BrokerError(self.address, grpc.StatusCode.UNAVAILABLE, "the node ended the subscription")
+                    yield batch.messages
+            finally:
+                stream.cancel()
