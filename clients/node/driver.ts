@@ -1,4 +1,5 @@
 // Lets the tests use the client. Their class ClientDriver defines the commands.
+import { rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -54,6 +55,9 @@ async function handle(group: string, message: Delivery): Promise<void> {
   } else if (body === "hold") {
     message.extend(60_000);
     await first(group, "earliest");
+  } else if (body === "close") {
+    void client.close();
+    await first(group, "earliest");
   } else if (body === "hang" && message.attempt === 1) {
     await once(message.signal, "abort");
   }
@@ -92,6 +96,39 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     await publisher.close();
     return Promise.all(ids);
   },
+  async pipe(subject, body) {
+    const publisher = client.publisher();
+    const { id } = await publisher.publish(subject, body);
+    await publisher.close();
+    return id;
+  },
+  async awkward(subject) {
+    const headers = [
+      new Map([["h", "v"]]),
+      { h: {} },
+      { h: "\ud800" },
+      JSON.parse('{"__proto__": "v"}'),
+    ];
+    for (const options of [
+      { key: {} },
+      { key: "\ud800" },
+      ...headers.map((headers) => ({ headers })),
+    ]) {
+      await rejects(client.publish(subject, "", options as never), TypeError);
+    }
+    await rejects(client.publish(subject, "\ud800"), TypeError);
+    await rejects(client.consume(subject, undefined as never), TypeError);
+    const bytes = new TextEncoder().encode("..abcd..");
+    const options = { headers: { h: "v" } };
+    const id = client.publish(subject, new Uint16Array(bytes.buffer, 2, 2) as never, options);
+    bytes.fill(0);
+    options.headers.h = "changed";
+    await id;
+  },
+  async trap() {
+    process.once("SIGTERM", () => say("trapped", "SIGTERM"));
+  },
+  lazy: (group) => client.consume(group, async function* () {}),
   async fetch(subject, id) {
     const message = await client.fetch(subject, Number(id));
     return `${message.id} ${message.text()} ${message.headers.traceparent ?? ""}`;
@@ -137,9 +174,10 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   group: async (name, pattern) => (await client.groups.create(name, { subjects: [pattern] })).name,
   backlog: async (group) => (await client.groups.describe(group)).backlog,
   ungroup: (group) => client.groups.delete(group),
-  consume: (group, concurrency) =>
+  consume: (group, concurrency, drainMillis) =>
     client.consume(group, (message) => handle(group, message), {
       concurrency: Number(concurrency),
+      drainTimeoutMillis: Number(drainMillis),
       onStatus: (status) => say("idle", status.idleBecause),
     }),
 };

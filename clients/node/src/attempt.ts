@@ -9,9 +9,6 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { BrokerError } from "./errors.js";
 import type { Node, Nodes } from "./nodes.js";
 
-/** Limits one attempt at one node. A node that hangs must not use up the time of the others. */
-export const ATTEMPT_MILLIS = 3_000;
-
 /** A stream has ended with the status OK. */
 export class StreamEnded extends Error {}
 
@@ -21,7 +18,7 @@ export class Attempt {
   readonly signal: AbortSignal = this.controller.signal;
   private readonly began = performance.now();
   private timer: ReturnType<typeof setTimeout> | undefined;
-  private readonly cancel = () => this.abort(Code.Canceled, "the client is closed");
+  readonly cancel = () => this.abort(Code.Canceled, "the client is closed");
 
   constructor(
     private readonly nodes: Nodes,
@@ -31,7 +28,7 @@ export class Attempt {
   ) {
     // Not AbortSignal.any, with which a signal that lives long keeps memory for each attempt.
     caller?.addEventListener("abort", this.cancel);
-    nodes.onClose.add(this.cancel);
+    nodes.begin(this);
     if (nodes.closed || caller?.aborted) {
       this.cancel();
     }
@@ -95,10 +92,10 @@ export class Attempt {
   end(): void {
     this.limit(undefined);
     this.caller?.removeEventListener("abort", this.cancel);
-    this.nodes.onClose.delete(this.cancel);
     if (this.method.methodKind !== "unary") {
       this.controller.abort();
     }
+    this.nodes.end(this);
   }
 
   private abort(code: Code, text: string): void {

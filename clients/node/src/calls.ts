@@ -6,16 +6,13 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { Attempt, ATTEMPT_MILLIS } from "./attempt.js";
+import { Attempt } from "./attempt.js";
 import { Broker, type MessageResponse } from "./contract/broker_pb.js";
 import type { BrokerError } from "./errors.js";
 import { type Start, startAfter, subscribeRequest } from "./message.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 import { Retries } from "./retries.js";
-
-/** How long a node may send nothing on a subscription. After all messages were sent, a progress frame comes every 10 s. */
-const SILENCE_MILLIS = 25_000;
 
 /**
  * Sends a request to one node after another until a node answers or refuses, or the time is over. With `once`, it is not sent
@@ -28,7 +25,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   { signal, once }: CallOptions & { readonly once?: boolean },
 ): Promise<MessageShape<O>> {
   // In the transport, a request that cannot be encoded would look like an outage.
-  toBinary(method.input, create(method.input, request));
+  const bytes = toBinary(method.input, create(method.input, request)).length;
   const retries = new Retries(nodes);
   for (;;) {
     const node = method.name === "Publish" ? nodes.toPublishAt : nodes.current;
@@ -36,7 +33,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
     let final = false;
     let failure: BrokerError;
     try {
-      attempt.limit(Math.min(ATTEMPT_MILLIS, retries.leftMillis));
+      attempt.limit(Math.min(retries.allowanceMillis(bytes), retries.leftMillis));
       if (once) {
         await attempt.run(() => node.connect());
         attempt.limit(retries.leftMillis);
@@ -73,10 +70,10 @@ export async function* batches(
     let served = false;
     let failure: BrokerError;
     try {
-      attempt.limit(Math.min(ATTEMPT_MILLIS, retries.leftMillis));
+      attempt.limit(Math.min(retries.allowanceMillis(), retries.leftMillis));
       const next = await attempt.open(Broker.method.subscribeBatches, only(request));
       for (;;) {
-        attempt.limit(SILENCE_MILLIS);
+        attempt.limit(nodes.silenceMillis);
         const { messages } = await next();
         // The time that the caller needs does not count as silence of the node.
         attempt.limit(undefined);

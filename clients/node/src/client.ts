@@ -11,6 +11,7 @@ import type {
   SubscribeOptions,
 } from "./options.js";
 import { Requests } from "./requests.js";
+import type { Worker } from "./worker.js";
 
 /**
  * What the clients for Node.js and for browsers share. A client connects on first use, and uses one node until that fails, then
@@ -20,14 +21,20 @@ import { Requests } from "./requests.js";
 export abstract class CommonClient {
   protected readonly nodes: Nodes;
   protected readonly requests: Requests;
+  private readonly workers = new Map<Worker, Promise<void>>();
 
   constructor(addresses: readonly string[], options: ClientOptions, connector: Connector) {
     this.nodes = new Nodes(addresses, options, connector);
     this.requests = new Requests(options.inject);
   }
 
-  /** Ends all calls and connections. */
-  close(): void {
+  /** Drains the workers and waits for them, then ends all calls and connections. Never rejects. A handler must not await it. */
+  async close(): Promise<void> {
+    while (this.workers.size > 0) {
+      this.workers.forEach((_, worker) => worker.drain());
+      // Each caller of `consume` gets the failure of its worker.
+      await Promise.allSettled(this.workers.values());
+    }
     this.nodes.close();
   }
 
@@ -104,11 +111,17 @@ export abstract class CommonClient {
    * Passes the messages of a group to a handler, and settles them. Messages of one subject are processed one after the other,
    * unless the group is unordered. If its node fails, it keeps its messages and searches for another node, without a time limit.
    *
-   * SIGTERM and `options.signal` drain it: it starts no further message, and resolves when the others are settled. It rejects with
-   * a BrokerError, without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, if
-   * draining exceeds the timeout, or if the client is closed.
+   * SIGTERM, `options.signal` and `close` drain it: it starts no further message, and resolves when the others are settled. It
+   * rejects with a BrokerError, without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at
+   * first, or if draining exceeds `drainTimeoutMillis`.
    */
   abstract consume(group: string, handler: Handler, options?: ConsumeOptions): Promise<void>;
+
+  protected work(worker: Worker): Promise<void> {
+    const ended = worker.run().finally(() => this.workers.delete(worker));
+    this.workers.set(worker, ended);
+    return ended;
+  }
 
   private async *messages(
     subject: string,

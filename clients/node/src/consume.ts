@@ -9,7 +9,8 @@ export class ConsumeWorker extends Worker {
   /** The attempt whose stream was half-closed after draining. */
   private left: Attempt | undefined;
 
-  protected async workAt(attempt: Attempt, self: Self): Promise<void> {
+  protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
+    attempt.limit(firstFrameMillis);
     const next = await attempt.open(this.method, this.frames(attempt, self));
     try {
       for (;;) {

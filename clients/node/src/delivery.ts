@@ -34,7 +34,10 @@ export interface Delivery extends Message {
   extend(millis?: number): void;
 }
 
-/** Processes a message. Returning acknowledges it. An exception retries it, with its text as the reason. */
+/**
+ * Processes a message. Returning acknowledges it, after a returned promise has resolved. An exception retries it, with its text as the
+ * reason. A generator would never run: its message is released, and the worker ends with a TypeError.
+ */
 export type Handler = (message: Delivery) => unknown;
 
 export function settlementOf(

@@ -5,9 +5,11 @@ import { CommonClient } from "./client.js";
 import { ConsumeWorker } from "./consume.js";
 import type { Handler } from "./delivery.js";
 import { Groups } from "./groups.js";
+import { rotatingLookup } from "./lookup.js";
 import type { Node } from "./nodes.js";
 import type { ClientOptions, ConsumeOptions } from "./options.js";
 import { Publisher } from "./publisher.js";
+import { drainingOnSigterm } from "./sigterm.js";
 import { Subjects } from "./subjects.js";
 
 export { Code } from "@connectrpc/connect";
@@ -47,25 +49,39 @@ export class Client extends CommonClient {
   async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
     const name = `${hostname().slice(0, 100)}:${process.pid}`;
     const worker = new ConsumeWorker(this.nodes, group, name, handler, options);
-    if (options.drainOnSigterm ?? true) {
-      process.on("SIGTERM", worker.drain);
-    }
-    await worker.run().finally(() => process.off("SIGTERM", worker.drain));
+    const work = this.work(worker);
+    await ((options.drainOnSigterm ?? true) ? drainingOnSigterm(work, worker.drain) : work);
   }
 }
 
-// Nodes disconnect clients that ping more often than every 10 s.
-const KEEPALIVE = { pingIntervalMs: 20_000, pingTimeoutMs: 5_000 };
+// A connection that was silent for 10 s is pinged, and closed if nothing comes within 3 s.
+const KEEPALIVE = { pingIntervalMs: 10_000, pingTimeoutMs: 3_000 };
 
 // In megabytes. With the default of 10, Node.js refuses calls while a few large messages are being sent.
 const MEMORY = { maxSessionMemory: 4_096 };
 
-function node(address: string, interceptors: Interceptor[], tls: Tls | undefined): Node {
+/** A session reports its failure after its calls have ended. By then it may be closed, and the error would end the process. */
+class Sessions extends Http2SessionManager {
+  override async request(...request: Parameters<Http2SessionManager["request"]>) {
+    const stream = await super.request(...request);
+    stream.session?.off("error", reportedByCalls).on("error", reportedByCalls);
+    return stream;
+  }
+}
+
+function reportedByCalls(): void {}
+
+function node(
+  address: string,
+  interceptors: Interceptor[],
+  tls: Tls | undefined,
+  lookup = rotatingLookup(),
+): Node {
   if (!/^(\[\S+]|[^:\s/,]+):\d{1,5}$/.test(address)) {
     throw new TypeError(`"${address}" is not HOST:PORT; give each address separately`);
   }
   const baseUrl = `${tls === undefined ? "http" : "https"}://${address}`;
-  const session = new Http2SessionManager(baseUrl, KEEPALIVE, { ...MEMORY, ...tls });
+  const session = new Sessions(baseUrl, KEEPALIVE, { ...MEMORY, ...tls, lookup });
   return {
     address,
     transport: createGrpcTransport({ baseUrl, interceptors, sessionManager: session }),
@@ -82,5 +98,6 @@ function node(address: string, interceptors: Interceptor[], tls: Tls | undefined
       }
     },
     close: () => session.abort(),
+    renewed: () => node(address, interceptors, tls, lookup),
   };
 }

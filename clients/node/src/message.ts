@@ -1,7 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { MessageResponse, SubscribeRequestSchema } from "./contract/broker_pb.js";
 
-const UTF8 = new TextDecoder();
+// By default, a decoder drops a byte order mark.
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** One message of a subject. */
 export interface Message {

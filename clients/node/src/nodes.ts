@@ -10,7 +10,24 @@ export interface Node {
   /** Fails if it is certain that no request can be sent. */
   connect(): Promise<void>;
   close(): void;
+  /** Returns this node with a new connection, which prefers another address of its name. */
+  renewed(): Node;
 }
+
+/** A running attempt. */
+interface Call {
+  readonly node: Node;
+  cancel(): void;
+}
+
+/**
+ * How long a stream may have no frame, unless the timeout is longer. A progress frame comes at least every 10 s, but a large
+ * message on a slow link takes longer. Keepalive, which sees single bytes, ends a dead connection sooner.
+ */
+const SILENCE_MILLIS = 25_000;
+
+/** How long a connection gets before it is replaced. Many calls may fail at the same time. */
+const SHORTEST_LIFE_MILLIS = 1_000;
 
 export type Connector = (address: string, interceptors: Interceptor[]) => Node;
 
@@ -20,14 +37,15 @@ export type Connector = (address: string, interceptors: Interceptor[]) => Node;
  */
 export class Nodes {
   readonly timeoutMillis: number;
-  /** Ends the running attempts. */
-  readonly onClose = new Set<() => void>();
   /** Whether any node has ever answered, which shows that the addresses are right. */
   answered = false;
   closed = false;
   /** In the order in which to try them: a node that fails becomes the last one. */
   private nodes: readonly Node[];
   private leader: Node | undefined;
+  private readonly calls = new Set<Call>();
+  /** When each address got its last new connection. */
+  private readonly renewedAt = new Map<string, number>();
 
   constructor(
     addresses: readonly string[],
@@ -51,6 +69,10 @@ export class Nodes {
 
   get count(): number {
     return this.nodes.length;
+  }
+
+  get silenceMillis(): number {
+    return Math.max(SILENCE_MILLIS, this.timeoutMillis);
   }
 
   get current(): Node {
@@ -89,18 +111,46 @@ export class Nodes {
     queueMicrotask(() => this.options.observe?.(event));
   }
 
-  /** Tries all other nodes before this one. */
+  /**
+   * Tries all other nodes before this one, and then this one on a new connection. Its address may be a name for several nodes, or
+   * a proxy, so another connection may reach a node that works.
+   */
   leave(node: Node): void {
+    if (this.closed || !this.nodes.includes(node)) {
+      return; // another call has replaced it
+    }
     if (node === this.leader) {
       this.leader = undefined;
     }
-    this.nodes = [...this.nodes.filter((other) => other !== node), node];
+    const now = performance.now();
+    const due = now - (this.renewedAt.get(node.address) ?? -Infinity) >= SHORTEST_LIFE_MILLIS;
+    if (due) {
+      this.renewedAt.set(node.address, now);
+    }
+    this.nodes = [...this.nodes.filter((other) => other !== node), due ? node.renewed() : node];
+    this.closeIfUnused(node);
+  }
+
+  begin(call: Call): void {
+    this.calls.add(call);
+  }
+
+  end(call: Call): void {
+    this.calls.delete(call);
+    this.closeIfUnused(call.node);
   }
 
   close(): void {
     this.closed = true;
-    this.onClose.forEach((end) => end());
+    this.calls.forEach((call) => call.cancel());
     this.nodes.forEach((node) => node.close());
+  }
+
+  /** Closes the connection of a node that was replaced, after its last call. */
+  private closeIfUnused(node: Node): void {
+    if (!this.nodes.includes(node) && ![...this.calls].some((call) => call.node === node)) {
+      node.close();
+    }
   }
 }
 

@@ -3,7 +3,7 @@ import type { Delivery } from "./delivery.js";
 import type { BrokerError } from "./errors.js";
 
 export interface ClientOptions {
-  /** Limits a call with all its attempts, a subscription's search for a node, and the draining of a worker; default 30,000. */
+  /** Limits a call with all its attempts, and a subscription's search for a node; default 30,000. */
   readonly timeoutMillis?: number;
   /** Returns the bearer token for the next call or stream. */
   readonly token?: () => string | Promise<string>;
@@ -63,7 +63,12 @@ export interface ConsumeOptions {
   readonly concurrency?: number;
   /** Drains the worker. */
   readonly signal?: AbortSignal | undefined;
-  /** Whether SIGTERM drains the worker, in Node.js; default true. */
+  /** How long running handlers may take after the worker has begun to drain; default 30,000. */
+  readonly drainTimeoutMillis?: number;
+  /**
+   * Whether SIGTERM drains the worker, in Node.js; default true. If the program has no listener of its own, SIGTERM ends the
+   * process if it still runs 3 s after the last worker has drained.
+   */
   readonly drainOnSigterm?: boolean;
   /** Receives the group's backlog, and why the worker is idle, at least every 2 s. */
   readonly onStatus?: (status: GroupStatus) => void;

@@ -1,5 +1,6 @@
 import { toBinary } from "@bufbuild/protobuf";
-import { Attempt, ATTEMPT_MILLIS } from "./attempt.js";
+import { Code } from "@connectrpc/connect";
+import { Attempt } from "./attempt.js";
 import {
   Broker,
   type PublishRequest,
@@ -11,7 +12,7 @@ import { numberOf } from "./message.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { PublishOptions } from "./options.js";
 import type { Requests } from "./requests.js";
-import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
+import { ATTEMPT_MILLIS, LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 
 /**
  * Limits the unanswered messages. It also limits one message: every node refuses a message of this size, and a larger one may
@@ -54,6 +55,9 @@ export class Publisher {
   /** How many of them were sent on the current stream. */
   private sent = 0;
   private attempt: Attempt | undefined;
+  private retries: Retries;
+  /** The size of the largest frame of the current stream. */
+  private largestBytes = 0;
   private onAdded = () => {};
   /** Whether the stream ends when everything sent on it is answered, because another node leads. */
   private moving = false;
@@ -68,7 +72,9 @@ export class Publisher {
   constructor(
     private readonly nodes: Nodes,
     private readonly requests: Requests,
-  ) {}
+  ) {
+    this.retries = new Retries(nodes);
+  }
 
   /** Waits until all messages are answered or have failed, then ends the stream. */
   async close(): Promise<void> {
@@ -134,7 +140,7 @@ export class Publisher {
   /** Opens one stream after another, until a stream breaks and no message is unanswered. */
   private async run(): Promise<void> {
     this.running = true;
-    let retries = new Retries(this.nodes);
+    this.retries = new Retries(this.nodes);
     while (this.unanswered.length > 0) {
       const node = this.nodes.toPublishAt;
       const began = performance.now();
@@ -142,14 +148,18 @@ export class Publisher {
       if (failure === undefined) {
         continue;
       }
-      if (this.nodes.answered && performance.now() - began > LONGEST_PAUSE_MILLIS) {
+      if (
+        this.nodes.answered &&
+        performance.now() - began > LONGEST_PAUSE_MILLIS &&
+        failure.code !== Code.DeadlineExceeded
+      ) {
         // The stream lasted longer than any pause, so the next attempt may follow at once.
-        retries = new Retries(this.nodes);
+        this.retries = new Retries(this.nodes);
       }
-      const millis = retries.pauseAfter(failure);
-      this.takeBack(failure, retries.isHopeless);
-      if (retries.isHopeless) {
-        retries = new Retries(this.nodes);
+      const millis = this.retries.pauseAfter(failure);
+      this.takeBack(failure, this.retries.isHopeless);
+      if (this.retries.isHopeless) {
+        this.retries = new Retries(this.nodes);
       }
       await pause(millis);
     }
@@ -163,6 +173,7 @@ export class Publisher {
   private async publishAt(node: Node): Promise<BrokerError | undefined> {
     const attempt = (this.attempt = new Attempt(this.nodes, node, Broker.method.publishStream));
     try {
+      this.largestBytes = 0;
       this.watch(true);
       const next = await attempt.open(Broker.method.publishStream, this.frames(attempt.signal));
       for (;;) {
@@ -203,12 +214,13 @@ export class Publisher {
     let bytes = 0;
     for (let next = this.sent; next < this.unanswered.length; next++) {
       const message = this.unanswered[next]!;
-      bytes += message.bytes;
-      if (bytes > FRAME_BYTES && messages.length > 0) {
+      if (bytes + message.bytes > FRAME_BYTES && messages.length > 0) {
         break;
       }
+      bytes += message.bytes;
       messages.push(message.request);
     }
+    this.largestBytes = Math.max(this.largestBytes, bytes);
     const owesAnswer = this.sent > 0;
     this.sent += messages.length;
     if (!owesAnswer) {
@@ -219,8 +231,14 @@ export class Publisher {
 
   /** Restarts the timer that ends the stream if answers are missing for too long. */
   private watch(owesAnswer = this.sent > 0): void {
-    const millis = Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis);
-    this.attempt?.limit(owesAnswer ? millis : undefined);
+    this.attempt?.limit(owesAnswer ? this.allowanceMillis() : undefined);
+  }
+
+  /** Returns how long the next answer may take. Beyond the usual time, it ends with the oldest message's timeout. */
+  private allowanceMillis(): number {
+    const usual = Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis);
+    const left = this.unanswered[0]!.giveUpAt - performance.now();
+    return Math.max(usual, Math.min(this.retries.allowanceMillis(this.largestBytes), left));
   }
 
   /**
@@ -228,6 +246,7 @@ export class Publisher {
    * keep their places for the next node, and the reason is returned.
    */
   private settle(results: readonly PublishResult[], node: Node): BrokerError | undefined {
+    this.retries.timeouts = 0;
     const answered = this.unanswered.splice(0, results.length);
     const elsewhere: Pending[] = [];
     const later: Pending[] = [];

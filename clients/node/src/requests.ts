@@ -10,6 +10,44 @@ export function newKey(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(36)).join("-");
 }
 
+/** Returns a copy of the body's bytes, because the request may be sent again after the caller has reused its buffer. */
+function bytesOf(body: unknown): Uint8Array {
+  if (typeof body === "string") {
+    return UTF8.encode(checked("the body", body));
+  }
+  if (!ArrayBuffer.isView(body)) {
+    throw new TypeError(`the body is of type ${typeof body}; give a string or a Uint8Array`);
+  }
+  return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
+}
+
+/** Refuses what the encoder would silently change. */
+function checked(what: string, text: unknown): string {
+  if (typeof text !== "string") {
+    throw new TypeError(`${what} is of type ${typeof text}; give a string`);
+  }
+  if (/\p{Surrogate}/u.test(text)) {
+    throw new TypeError(`${what} has a lone surrogate, which UTF-8 cannot encode`);
+  }
+  return text;
+}
+
+function checkedHeaders(headers: Readonly<Record<string, string>>): typeof headers {
+  if (typeof headers !== "object" || Symbol.iterator in headers) {
+    throw new TypeError(
+      "the headers are not a plain object; convert a Map with Object.fromEntries",
+    );
+  }
+  for (const [name, value] of Object.entries(headers)) {
+    if (name === "__proto__") {
+      throw new TypeError("a header is named __proto__, which JavaScript would drop; rename it");
+    }
+    checked("the name of a header", name);
+    checked(`the header ${name}`, value);
+  }
+  return headers;
+}
+
 /** Builds requests. Generated keys start with # and count up: nodes store dozens of such keys in one row. */
 export class Requests {
   private readonly origin = newKey();
@@ -22,17 +60,14 @@ export class Requests {
     if (!(seconds >= 0 && seconds <= MAX_SECONDS)) {
       throw new RangeError(`expirationSeconds is ${seconds}; it must be 0 to ${MAX_SECONDS}`);
     }
-    if (typeof body !== "string" && !ArrayBuffer.isView(body)) {
-      throw new TypeError(`the body is of type ${typeof body}; give a string or a Uint8Array`);
-    }
     const headers = {};
     this.inject?.(headers);
     return create(PublishRequestSchema, {
-      subject,
-      // A copy, because the request may be sent again after the caller has reused its buffer.
-      body: typeof body === "string" ? UTF8.encode(body) : new Uint8Array(body),
-      idempotencyKey: options.key || `#${this.origin}-${(++this.count).toString(36)}`,
-      headers: Object.assign(headers, options.headers),
+      subject: checked("the subject", subject),
+      body: bytesOf(body),
+      idempotencyKey:
+        checked("the key", options.key ?? "") || `#${this.origin}-${(++this.count).toString(36)}`,
+      headers: { ...checkedHeaders(headers), ...checkedHeaders(options.headers ?? {}) },
       expirationSeconds: Math.ceil(seconds),
       ...(options.expectedLastId !== undefined && {
         expectedLastId: BigInt(options.expectedLastId),

@@ -5,11 +5,19 @@ import type { Nodes } from "./nodes.js";
 const FIRST_PAUSE_MILLIS = 100;
 export const LONGEST_PAUSE_MILLIS = 1_000;
 
+/** Limits one attempt at one node. A node that hangs must not use up the time of the others. */
+export const ATTEMPT_MILLIS = 3_000;
+
+/** 2 Mbit/s. On a slower link, a large message needs several attempts. */
+const SLOW_BYTES_PER_MILLI = 262;
+
 /**
  * Decides when a failed call, or a subscription after a break, tries again. A round tries each node once, without a pause.
  * The pauses between rounds grow.
  */
 export class Retries {
+  /** How many attempts got no answer in time. */
+  timeouts = 0;
   private failures = 0;
   private pauseMillis = FIRST_PAUSE_MILLIS;
   /** How many attempts found no node. */
@@ -26,6 +34,14 @@ export class Retries {
   get isHopeless(): boolean {
     const { closed, answered, count } = this.nodes;
     return closed || (!answered && this.absences === this.failures && this.absences >= count);
+  }
+
+  /**
+   * Returns how long a node may take to answer a request of this size. A slow link looks like a silent node, so the time doubles
+   * with each attempt that was too short.
+   */
+  allowanceMillis(requestBytes = 0): number {
+    return (ATTEMPT_MILLIS + requestBytes / SLOW_BYTES_PER_MILLI) * 2 ** this.timeouts;
   }
 
   /** Resolves when it is time for the next attempt; rejects with the failure if there is none. */
@@ -45,6 +61,8 @@ export class Retries {
     }
     if (failure.code === Code.Unavailable) {
       this.absences++;
+    } else if (failure.code === Code.DeadlineExceeded) {
+      this.timeouts++;
     }
     if (++this.failures % this.nodes.count !== 0) {
       return 0;

@@ -1,4 +1,4 @@
-import { Attempt, ATTEMPT_MILLIS } from "./attempt.js";
+import { Attempt } from "./attempt.js";
 import { only } from "./calls.js";
 import {
   Settlement_Action as Action,
@@ -6,16 +6,17 @@ import {
   type Worker as Self,
   type Settlement,
 } from "./contract/broker_pb.js";
+import { ATTEMPT_MILLIS } from "./retries.js";
 import { Worker } from "./worker.js";
 
 /** A worker in a browser, which cannot send streams: runs arrive on a Take stream, and settlements leave in Settle calls. */
 export class TakeWorker extends Worker {
   protected readonly method = Broker.method.take;
 
-  protected async workAt(attempt: Attempt, self: Self): Promise<void> {
+  protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
     // Take cannot drain, so a worker that drains ends this stream. Its leases outlive it.
     const take = new Attempt(this.nodes, attempt.node, this.method, attempt.signal);
-    attempt.limit(undefined);
+    take.limit(firstFrameMillis);
     try {
       await attempt.run(() => Promise.race([this.settleAll(attempt, take), this.take(take, self)]));
     } finally {
@@ -26,7 +27,6 @@ export class TakeWorker extends Worker {
   /** Rejects when the stream breaks. Never settles once the worker drains. */
   private async take(take: Attempt, self: Self): Promise<never> {
     try {
-      take.limit(Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis));
       const next = await take.open(this.method, only(self));
       for (;;) {
         this.receive(await next(), take);

@@ -22,7 +22,7 @@ export class Client extends CommonClient {
   }
 
   async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
-    await new TakeWorker(this.nodes, group, "", handler, options).run();
+    await this.work(new TakeWorker(this.nodes, group, "", handler, options));
   }
 }
 
@@ -37,6 +37,9 @@ function envoy(baseUrl: string, interceptors: Interceptor[]): Node {
     isConnected: () => false,
     connect: async () => {},
     close: () => {},
+    renewed() {
+      return this;
+    },
   };
 }
 

@@ -1,6 +1,6 @@
 import { create, type DescMethod } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { Attempt, ATTEMPT_MILLIS } from "./attempt.js";
+import { Attempt } from "./attempt.js";
 import {
   Settlement_Action as Action,
   type ConsumeResponse,
@@ -18,9 +18,6 @@ import type { ConsumeOptions } from "./options.js";
 import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
 import { Runs } from "./runs.js";
 
-/** How long a node may send nothing to a worker. It sends a status every 2 s. */
-const SILENCE_MILLIS = 6_000;
-
 const FATAL = [Code.InvalidArgument, Code.NotFound, Code.PermissionDenied, Code.Unauthenticated];
 
 /** Passes the messages of a group to a handler, over a series of streams. Subclasses send the settlements. */
@@ -31,6 +28,9 @@ export abstract class Worker {
   protected connected = false;
   private onChange = () => {};
   private readonly concurrency: number;
+  private readonly drainMillis: number;
+  /** Why the handler cannot work. */
+  private mistake: Error | undefined;
   private readonly session = crypto.getRandomValues(new BigUint64Array(1))[0]! | 1n;
   private reconnects = 0;
   /** Aborts if draining takes too long. */
@@ -53,21 +53,31 @@ export abstract class Worker {
     )) {
       throw new RangeError(`concurrency is ${this.concurrency}; it must be 1 to 10000`);
     }
+    this.drainMillis = options.drainTimeoutMillis ?? 30_000;
+    if (!(this.drainMillis > 0 && this.drainMillis < 2 ** 31)) {
+      throw new RangeError(
+        `drainTimeoutMillis is ${this.drainMillis}; it must be 1 to ${2 ** 31 - 1}`,
+      );
+    }
+    // A promise passes its value on if what it should call is missing, which would acknowledge every message.
+    if (typeof handler !== "function") {
+      throw new TypeError(`the handler is of type ${typeof handler}; give a function`);
+    }
   }
 
   protected abstract readonly method: DescMethod;
 
   /** Works at one node. Resolves when the worker has drained, and rejects when the stream breaks. */
-  protected abstract workAt(attempt: Attempt, self: Self): Promise<void>;
+  protected abstract workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void>;
 
-  /** Starts no further message. The worker ends when all settlements have results, or after the timeout. */
+  /** Starts no further message. The worker ends when all settlements have results, or after the drain timeout. */
   readonly drain = (): void => {
     this.runs.drain();
     this.deadline ??= setTimeout(() => {
       const text = "the worker has not drained in time; its messages may be delivered again";
       const late = new ConnectError(text, Code.DeadlineExceeded);
       this.overdue.abort(new BrokerError(this.nodes.current.address, late));
-    }, this.nodes.timeoutMillis);
+    }, this.drainMillis);
     this.changed();
   };
 
@@ -77,6 +87,9 @@ export abstract class Worker {
     try {
       if (!signal?.aborted) {
         await this.search();
+      }
+      if (this.mistake !== undefined) {
+        throw this.mistake;
       }
     } finally {
       signal?.removeEventListener("abort", this.drain);
@@ -95,10 +108,10 @@ export abstract class Worker {
       const self = { group, name, concurrency, session, reconnects: this.reconnects++ };
       let failure: BrokerError;
       try {
-        attempt.limit(Math.min(ATTEMPT_MILLIS, this.nodes.timeoutMillis));
         return await this.workAt(
           attempt,
           create(WorkerSchema, { ...self, held: this.runs.resume() }),
+          Math.min(retries.allowanceMillis(), this.nodes.timeoutMillis),
         );
       } catch (cause) {
         failure = attempt.failed(cause);
@@ -125,7 +138,7 @@ export abstract class Worker {
   }
 
   protected receive({ runs, lost, results, status }: ConsumeResponse, attempt: Attempt): void {
-    attempt.limit(SILENCE_MILLIS);
+    attempt.limit(this.nodes.silenceMillis);
     attempt.report(runs.reduce((count, run) => count + run.messages.length, 0));
     this.connected = true;
     runs.forEach((run) => this.runs.add(run));
@@ -190,7 +203,14 @@ export abstract class Worker {
     };
     try {
       // Not on this stack, which would grow with each handler that throws at once.
-      await Promise.resolve(message).then(this.handler);
+      if (isLazy(await Promise.resolve(message).then(this.handler))) {
+        // A retry would fail again, until all messages of the group are parked.
+        message.release();
+        this.mistake = new TypeError(
+          "the handler returned a generator or an observable, whose code would never run; return a promise",
+        );
+        this.drain();
+      }
     } catch (error) {
       chosen ??= settlementOf(lease, Action.RETRY, 0, String(error));
       queueMicrotask(() => (this.options.onFailure ?? warn)(error, message));
@@ -199,6 +219,20 @@ export abstract class Worker {
     this.runs.finish(chosen ?? settlementOf(lease, Action.DONE));
     this.changed();
   }
+}
+
+/** Returns whether a handler's result stands for work that begins only when it is iterated or subscribed to. */
+function isLazy(result: unknown): boolean {
+  const {
+    [Symbol.toStringTag]: tag,
+    subscribe,
+    pipe,
+  } = Object(result) as Record<PropertyKey, unknown>;
+  return (
+    tag === "Generator" ||
+    tag === "AsyncGenerator" ||
+    (typeof subscribe === "function" && typeof pipe === "function")
+  );
 }
 
 function warn(error: unknown, { subject, id, attempt }: Delivery): void {
