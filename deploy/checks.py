@@ -414,7 +414,8 @@ def limits_of_envoy(manifests, found):
         yield f"Envoy allows {calls} calls on a connection, the node {allowed}"
     sidecar, front = (yaml.safe_load(file)["static_resources"] for file in bootstraps(manifests).values())
     nodes = addresses_of(named("nodes", sidecar["clusters"]))
-    if nodes != [{"address": "127.0.0.1", "port_value": manifests.ports["grpc"]}]:
+    own_then_others = ("127.0.0.1", manifests.one("StatefulSet", "broker")["spec"]["serviceName"])
+    if nodes != [{"address": host, "port_value": manifests.ports["grpc"]} for host in own_then_others]:
         yield f"Envoy sends clients to {nodes}"
     for address in addresses_of(named("nodes", front["clusters"])):
         if address["port_value"] != manifests.ports["grpc"]:
@@ -441,8 +442,7 @@ def twins(manifests):
     for key in ("circuit_breakers", "per_connection_buffer_limit_bytes", "connect_timeout"):
         if of_sidecar[key] != of_front[key]:
             yield f"sidecar.yaml and front.yaml differ in {key}"
-    # A sidecar needs no pings: it is on the node's machine, and notices when the node ends.
-    if windows_to_nodes(sidecar) != {k: v for k, v in windows_to_nodes(front).items() if k != "connection_keepalive"}:
+    if windows_to_nodes(sidecar) != windows_to_nodes(front):
         yield "sidecar.yaml and front.yaml differ in http2_protocol_options"
 
 
@@ -476,8 +476,9 @@ def windows_to_nodes(static_resources):
 
 
 def addresses_of(cluster):
-    [endpoints] = cluster["load_assignment"]["endpoints"]
-    return [e["endpoint"]["address"]["socket_address"] for e in endpoints["lb_endpoints"]]
+    """Returns the addresses, those with the highest priority first."""
+    groups = sorted(cluster["load_assignment"]["endpoints"], key=lambda group: group.get("priority", 0))
+    return [e["endpoint"]["address"]["socket_address"] for group in groups for e in group["lb_endpoints"]]
 
 
 def named(name, things):
@@ -649,6 +650,7 @@ def breakages():
         ("too little time to stop", settings, "killed", lambda m: m.pod.update(terminationGracePeriodSeconds=30)),
         ("an archive that is switched off", settings, "archive", lambda m: variables(m).update(BROKER_ARCHIVE_ENABLED="false")),
         ("a sidecar for another port", settings, "9191", replace(beside, "sidecar.yaml", "value: 9091", "value: 9191")),
+        ("a sidecar that finds no other node", settings, "peerz", replace(beside, "sidecar.yaml", "broker-peers", "broker-peerz")),
         ("an unknown field in sidecar.yaml", envoy, "retry_budge", replace(beside, "sidecar.yaml", "retry_budget", "retry_budge")),
         ("an unknown listener field", envoy, "idle_time", replace(beside, "clients.yaml", "stream_idle_timeout", "stream_idle_time")),
         ("an unknown field of a route", envoy, "retry_an", replace(beside, "clients.yaml", "retry_on", "retry_an")),

@@ -207,6 +207,12 @@ resources:
                               - name: envoy.retry_host_predicates.previous_hosts
                                 typed_config:
                                   "@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
+                            # Beside a node, the other nodes have a lower priority.
+                            retry_priority: &other-priority
+                              name: envoy.retry_priorities.previous_priorities
+                              typed_config:
+                                "@type": type.googleapis.com/envoy.extensions.retry.priority.previous_priorities.v3.PreviousPrioritiesConfig
+                                update_frequency: 1
                             host_selection_retry_max_attempts: 3
                       # Streams may run for any time.
                       - name: streams
@@ -224,6 +230,7 @@ resources:
                             num_retries: 2
                             retry_back_off: *pause
                             retry_host_predicate: *another-node
+                            retry_priority: *other-priority
                             host_selection_retry_max_attempts: 3
                       - name: broker
                         match: {prefix: /broker.Broker/, headers: *grpc}

@@ -110,8 +110,8 @@ static_resources:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config:
             http2_protocol_options:
-              # A paused node or a machine without power answers no ping. Then its calls end, and clients can retry.
-              connection_keepalive: {interval: 10s, timeout: 5s}
+              # A frozen node or a machine without power answers no ping. Then its running calls end, and clients can retry.
+              connection_keepalive: {interval: 3s, timeout: 4s}
               # Clients share these connections. At this number of streams, Envoy opens another connection, before the node would refuse
               # streams (limits.maxStreamsPerConnection).
               max_concurrent_streams: 1000

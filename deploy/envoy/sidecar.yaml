@@ -1,4 +1,5 @@
 # Envoy beside a node. It accepts clients as defined in clients.yaml, and sends their calls to the node's port on 127.0.0.1.
+# While that node is not ready, it sends them to the other nodes, because a client keeps its connection to this Envoy.
 node:
   # Envoy requires both to read other files; they have no other use.
   id: sidecar
@@ -60,8 +61,30 @@ static_resources:
           - lb_endpoints:
               - endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9901}}}
     - name: nodes
-      type: STATIC
+      # Looks up the name repeatedly, because a restarted node may have another address.
+      cluster_type:
+        name: envoy.clusters.dns
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.clusters.dns.v3.DnsCluster
+          dns_refresh_rate: 5s
+          # Each address is a separate node.
+          all_addresses_in_single_endpoint: false
       connect_timeout: 1s
+      lb_policy: LEAST_REQUEST
+      common_lb_config:
+        # While at least one node is healthy, unhealthy nodes get no calls. If none is healthy, all get calls: the checks may be wrong.
+        healthy_panic_threshold: {value: 1}
+      # Each node reports whether it is ready (SERVING), as at /readyz. One missing or negative answer is enough, because a mistake only
+      # sends new calls to another node. Running calls continue.
+      health_checks:
+        - timeout: 1s
+          interval: 1s
+          # The interval for a node without calls.
+          no_traffic_interval: 1s
+          interval_jitter: 0.1s
+          unhealthy_threshold: 1
+          healthy_threshold: 1
+          grpc_health_check: {}
       # Begin: for secured nodes.
       transport_socket:
         name: envoy.transport_sockets.tls
@@ -96,6 +119,8 @@ static_resources:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config:
             http2_protocol_options:
+              # A frozen node or a machine without power answers no ping. Then its running calls end, and clients can retry.
+              connection_keepalive: {interval: 3s, timeout: 4s}
               # Clients share these connections. At this number of streams, Envoy opens another connection, before the node would refuse
               # streams (limits.maxStreamsPerConnection).
               max_concurrent_streams: 1000
@@ -108,3 +133,7 @@ static_resources:
         endpoints:
           - lb_endpoints:
               - endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9091}}}
+          # The headless Service has the addresses of all nodes. Outside Kubernetes, list the other nodes here.
+          - priority: 1
+            lb_endpoints:
+              - endpoint: {address: {socket_address: {address: broker-peers, port_value: 9091}}}

@@ -41,10 +41,11 @@ public final class GrpcServer {
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 10;
 
   /**
-   * Clients may ping every 10 s, with or without calls; those that keep pinging more often are
-   * disconnected. Network delays can shorten the time between two pings, so a tenth is tolerated.
+   * Clients may ping every 3 s, with or without calls, as Envoy does to notice a frozen node. Those
+   * that keep pinging more often are disconnected. Network delays can shorten the time between two
+   * pings, so a third is tolerated.
    */
-  private static final long MIN_CLIENT_PING_SECONDS = 9;
+  private static final long MIN_CLIENT_PING_SECONDS = 2;
 
   /** How long the calls of a connection may still take after its {@code maxConnectionAge}. */
   private static final long CONNECTION_AGE_GRACE_SECONDS = 60;
