@@ -125,7 +125,7 @@ class ClientBehaviourTest {
     try (ClientDriver worker = ClientDriver.start(language)) {
       worker.connect(leaderFirst);
       worker.subscribe(subject + ".*", 0);
-      worker.send("consume", group, 2);
+      worker.consume(group, 2);
       worker.await("handling", 1);
 
       client.send("stream", subject + ".a", count);
@@ -156,7 +156,7 @@ class ClientBehaviourTest {
       enqueue(name, numbered("%d", 24).toArray(String[]::new));
     }
 
-    client.send("consume", group, 8);
+    client.consume(group, 8);
 
     assertThat(client.await("handling", 3)).hasSize(3).allMatch(line -> line.endsWith(" 1 1 "));
     endHolding();
@@ -170,7 +170,7 @@ class ClientBehaviourTest {
     createGroup(LONG_LEASE);
     enqueue("a", "fail", "choose", "next");
 
-    client.send("consume", group, 2);
+    client.consume(group, 2);
 
     awaitBacklog(0);
     assertThat(admin.groups().deadLetters(group))
@@ -187,7 +187,7 @@ class ClientBehaviourTest {
   void losesTheLeaseOfAHandlerThatHangsButNotOneThatWasExtended() {
     createGroup(Duration.ofSeconds(1));
     enqueue("extended", "hold");
-    client.send("consume", group, 2);
+    client.consume(group, 2);
     client.await("handling", 1);
 
     enqueue("late", "hang", "next");
@@ -211,7 +211,7 @@ class ClientBehaviourTest {
     enqueue("a", "hold", "next");
     try (ClientDriver worker = ClientDriver.start(language)) {
       worker.connect(address(1));
-      worker.send("consume", group, 2);
+      worker.consume(group, 2);
       worker.await("handling", 1);
 
       worker.terminate();
@@ -219,15 +219,93 @@ class ClientBehaviourTest {
       Awaitility.await().atMost(BOUND).until(() -> worker.printed("idle").contains(draining));
       endHolding();
 
-      if (language.equals("java")) {
-        assertThat(worker.awaitEnd()).isEqualTo(143);
-      } else {
+      if (language.equals("go")) { // the signal belongs to the program
         assertThat(worker.answer()).isEqualTo("ok");
+      } else {
+        assertThat(worker.awaitEnd()).as("of a program that has more to do").isEqualTo(143);
       }
       assertThat(handled(worker, "a")).containsExactly("1 1");
       var left = admin.groups().describe(group).join();
       assertThat(left.getBacklog()).isEqualTo(1);
       assertThat(left.getInFlight()).isZero();
+    }
+  }
+
+  /** A worker used to swallow SIGTERM, so that the web server around it never stopped. */
+  @Test
+  void passesSigtermToTheProgramsOwnHandler() throws InterruptedException {
+    assumeTrue(isDynamic(), "the others install no handler");
+    createGroup(LONG_LEASE);
+    try (ClientDriver worker = ClientDriver.start(language)) {
+      worker.connect(address(1));
+      assertThat(worker.ask("trap", "-")).isEqualTo("ok");
+      worker.consume(group, 1);
+      worker.await("idle", 1);
+
+      worker.terminate();
+
+      assertThat(worker.answer()).isEqualTo("ok");
+      assertThat(worker.await("trapped", 1)).hasSize(1);
+    }
+  }
+
+  @Test
+  void closingDrainsWorkers() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "close", "next");
+    client.consume(group, 2);
+    String draining = "" + GroupStatus.Idle.WORKER_BUSY_VALUE;
+    Awaitility.await().atMost(BOUND).until(() -> client.printed("idle").contains(draining));
+
+    endHolding();
+
+    assertThat(client.answer()).isEqualTo("ok");
+    var left = admin.groups().describe(group).join();
+    assertThat(left.getBacklog()).isEqualTo(1);
+    assertThat(left.getInFlight()).isZero();
+  }
+
+  @Test
+  void givesUpDrainingAfterItsOwnTimeout() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "close");
+    client.connect(address(1), BOUND.multipliedBy(2), "");
+
+    assertThat(client.ask("consume", group, 1, 100)).contains("has not drained in time");
+  }
+
+  /** Calling a generator runs none of its code, and its messages were acknowledged. */
+  @Test
+  void refusesAHandlerThatIsAGenerator() {
+    assumeTrue(isDynamic(), "the others have no generators");
+    createGroup(LONG_LEASE);
+    enqueue("a", "first");
+
+    assertThat(client.ask("lazy", group)).startsWith("error").contains("generator");
+
+    client.consume(group, 1);
+    awaitBacklog(0);
+    deleteGroupOfWorker();
+    assertThat(handled(client, "a")).containsExactly("1 1");
+  }
+
+  /** Go kept the caller's slice, Node cut typed arrays, and Java replaced lone surrogates. */
+  @Test
+  void storesExactlyWhatItWasGivenOrRefuses() {
+    assertThat(client.ask("awkward", subject)).isEqualTo("ok");
+
+    MessageResponse stored = admin.fetch(subject, 1).join();
+    assertThat(stored.getBody().toStringUtf8()).isEqualTo("abcd");
+    assertThat(stored.getHeadersMap()).isEqualTo(Map.of("h", "v"));
+  }
+
+  /** A forked child waited for ever for a thread that it did not have. */
+  @Test
+  void worksInAForkedChildOrSaysWhyNot() throws InterruptedException {
+    assumeTrue(language.equals("python-blocking"), "only Python forks");
+    try (ClientDriver parent = ClientDriver.start(language)) {
+      assertThat(parent.ask("fork", subject, address(1)))
+          .startsWith("1 2 3 4 SUBJECT_INVALID 5 this process was forked");
     }
   }
 
@@ -240,7 +318,8 @@ class ClientBehaviourTest {
     assertThat(client.ask("backlog", group)).isEqualTo("2");
     assertThat(client.ask("ungroup", group)).isEqualTo("ok");
     assertThat(client.ask("backlog", group)).startsWith("error GROUP_NOT_FOUND");
-    assertThat(atOnce(() -> client.ask("consume", group, 1))).startsWith("error GROUP_NOT_FOUND");
+    assertThat(atOnce(() -> client.ask("consume", group, 1, 1000)))
+        .startsWith("error GROUP_NOT_FOUND");
   }
 
   @Test
@@ -341,7 +420,7 @@ class ClientBehaviourTest {
       assertThat(client.ask("stream", subject, 1)).isEqualTo("2");
       createGroup(LONG_LEASE);
       enqueue("a", "through Envoy");
-      client.send("consume", group, 1);
+      client.consume(group, 1);
       awaitBacklog(0);
       deleteGroupOfWorker();
 
@@ -418,12 +497,16 @@ class ClientBehaviourTest {
     client.subscribe(subject, 2);
     client.await("received", 1);
 
-    assertThat(client.printed("event"))
-        .containsSubsequence(
-            "Publish " + NOBODY + " 0 true false",
-            "Publish " + address(1) + " 1 true true",
-            "PublishStream " + address(1) + " 1 false true",
-            "SubscribeBatches " + address(1) + " 1 false true");
+    Awaitility.await()
+        .atMost(BOUND)
+        .untilAsserted(
+            () ->
+                assertThat(client.printed("event"))
+                    .containsSubsequence(
+                        "Publish " + NOBODY + " 0 true false",
+                        "Publish " + address(1) + " 1 true true",
+                        "PublishStream " + address(1) + " 1 false true",
+                        "SubscribeBatches " + address(1) + " 1 false true"));
     assertThat(client.ask("unsubscribe", "-")).isEqualTo("ok");
   }
 
@@ -439,6 +522,10 @@ class ClientBehaviourTest {
     // Drivers pass this as one string instead of a list.
     assertThat(client.ask("connect", "a:1;b:2", 1000, ""))
         .contains("error", "a:1;b:2", "HOST:PORT");
+  }
+
+  private boolean isDynamic() {
+    return language.startsWith("python") || language.equals("node");
   }
 
   private void createGroup(Duration lease) {

@@ -20,6 +20,9 @@ import org.awaitility.Awaitility;
  * publish SUBJECT BODY KEY EXPIRES_MS   the id
  * cancel SUBJECT                        whether a publish ended because it was cancelled
  * stream SUBJECT COUNT                  the ids of the bodies 1 to COUNT
+ * pipe SUBJECT BODY                     the id, from a publisher
+ * awkward SUBJECT                       ok, if the client refuses what it cannot store exactly;
+ *                                       publishes abcd with the header h=v, then reuses buffers
  * fetch SUBJECT ID                      id, body and traceparent
  * subscribe SUBJECT FROM_ID             ok; 0 is now. Later: received, progress, ended
  * unsubscribe -                         ok, when the subscription has ended
@@ -33,14 +36,18 @@ import org.awaitility.Awaitility;
  * resume PATTERN                        the first subject, and the one after its position
  * group NAME PATTERN, backlog NAME      the name, the backlog
  * ungroup NAME                          ok
- * consume GROUP CONCURRENCY             ok, after SIGTERM. Until then: handling, idle
+ * consume GROUP CONCURRENCY DRAIN_MS    ok, after draining. Until then: handling, idle
+ * lazy GROUP                            Python and Node: consumes with a generator
+ * trap -                                Python and Node: ok; prints "trapped" for a SIGTERM
+ * fork SUBJECT ADDRESS                  Python only: the results of a parent and its children
  * leave GROUP raise|break               Python only: ID/ATTEMPT of the two turns of a loop
  * </pre>
  *
  * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and obeys the body: {@code
  * fail} throws; {@code choose} releases, then retries, then parks; {@code hang} waits in the first
  * attempt until the lease is lost; {@code hold} extends the lease and waits for a message on the
- * subject that has the group's name.
+ * subject that has the group's name; {@code close} closes the client in the background, and waits
+ * for that message too.
  *
  * <p>Its observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
  */
@@ -85,6 +92,11 @@ final class ClientDriver implements AutoCloseable {
     await("progress", 1);
   }
 
+  /** Starts a worker. Its result is the next {@link #answer}. */
+  void consume(String group, int concurrency) {
+    send("consume", group, concurrency, BOUND.toMillis());
+  }
+
   String publish(String subject, String body) {
     return ask("publish", subject, body, "", 0);
   }
@@ -125,6 +137,11 @@ final class ClientDriver implements AutoCloseable {
 
   List<String> printed(String words) {
     return program.printed(words);
+  }
+
+  @Override
+  public String toString() {
+    return name;
   }
 
   @Override

@@ -25,6 +25,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +52,8 @@ final class Envoy implements AutoCloseable {
    */
   private static final String PROGRAM = "envoy";
 
+  private static final String OWN_NODE = "address: 127.0.0.1, port_value: 9091";
+  private static final String OTHER_NODES = "address: broker-peers, port_value: 9091";
   private static final Path SOURCE = Path.of("..", "deploy", "envoy");
   private static final Path CONTRACT = Path.of("..", "proto", "target");
   private static final Duration START_BOUND = Duration.ofSeconds(30);
@@ -93,7 +97,8 @@ final class Envoy implements AutoCloseable {
     replacements.putIfAbsent("address: 0.0.0.0, port_value: 8443", at(1));
     replacements.putIfAbsent("address: 127.0.0.1, port_value: 9901", at(2));
     replacements.putIfAbsent("address: 0.0.0.0, port_value: 9902", at(3));
-    replacements.putIfAbsent("address: 127.0.0.1, port_value: 9091", atNode(cluster, 1));
+    replacements.putIfAbsent(OWN_NODE, atNode(cluster, 1));
+    replacements.putIfAbsent(OTHER_NODES, nodesExcept(cluster, 1));
     for (int n = 1; n <= cluster.size(); n++) {
       replacements.putIfAbsent("address: n" + n + ", port_value: 9091", atNode(cluster, n));
     }
@@ -224,6 +229,20 @@ final class Envoy implements AutoCloseable {
 
   private static String atNode(LocalCluster cluster, int n) {
     return "address: 127.0.0.1, port_value: " + cluster.node(n).place().grpcPort();
+  }
+
+  /** Returns the changes that move an Envoy from beside node 1 to beside another node. */
+  static Map<String, String> beside(LocalCluster cluster, int n) {
+    return Map.of(OWN_NODE, atNode(cluster, n), OTHER_NODES, nodesExcept(cluster, n));
+  }
+
+  /** Lists one endpoint for each node, because here their ports differ and not their addresses. */
+  private static String nodesExcept(LocalCluster cluster, int own) {
+    String nextEndpoint = "}}}\n              - endpoint: {address: {socket_address: {";
+    return IntStream.rangeClosed(1, cluster.size())
+        .filter(n -> n != own || cluster.size() == 1)
+        .mapToObj(n -> atNode(cluster, n))
+        .collect(Collectors.joining(nextEndpoint));
   }
 
   /** Returns the URI for clients. They must trust {@link #certificates}. */

@@ -9,19 +9,26 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * A proxy in front of one node that can drop the node's answers: the node has processed a request,
- * but the client never gets the answer. Each direction of a connection has a thread.
+ * but the client never gets the answer. It can also be slow, or forget its connections. Each
+ * direction of a connection has a thread.
  */
 final class LossyWire implements AutoCloseable {
   private static final int BUFFER_BYTES = 64 << 10;
 
   private final ServerSocket server;
-  private final int nodePort;
   // Guarded by this.
   private final List<Socket> sockets = new ArrayList<>();
+  private volatile int nodePort;
   private volatile boolean losesAnswers;
+  private volatile long bytesPerSecond = Long.MAX_VALUE;
+  // Connections up to this number pass nothing.
+  private volatile int lastSilent;
+  private volatile int accepted;
 
   LossyWire(int nodePort) {
     this.nodePort = nodePort;
@@ -42,6 +49,21 @@ final class LossyWire implements AutoCloseable {
     losesAnswers = true;
   }
 
+  /** Limits each direction of each connection. */
+  void limitTo(long bytesPerSecond) {
+    this.bytesPerSecond = bytesPerSecond;
+  }
+
+  /** Lets the open connections pass nothing any more, as a firewall does. New ones work. */
+  void silence() {
+    lastSilent = accepted;
+  }
+
+  /** Leads new connections to another node, as a Service of Kubernetes does. */
+  void leadTo(int otherPort) {
+    nodePort = otherPort;
+  }
+
   /** Breaks all connections, and accepts no new ones. */
   synchronized void cut() {
     close(server);
@@ -49,30 +71,33 @@ final class LossyWire implements AutoCloseable {
   }
 
   private void accept() {
-    while (!server.isClosed()) {
+    for (int count = 1; !server.isClosed(); count++) {
+      int number = count;
       try {
         Socket client = server.accept();
         Socket node = new Socket(InetAddress.getLoopbackAddress(), nodePort);
+        accepted = number;
         synchronized (this) {
           sockets.add(client);
           sockets.add(node);
         }
-        start(() -> pump(client, node, false));
-        start(() -> pump(node, client, true));
+        start(() -> pump(client, node, false, number));
+        start(() -> pump(node, client, true, number));
       } catch (IOException cutOrNodeGone) {
         // The client sees a closed connection.
       }
     }
   }
 
-  private void pump(Socket from, Socket to, boolean answers) {
+  private void pump(Socket from, Socket to, boolean answers, int number) {
     byte[] buffer = new byte[BUFFER_BYTES];
     try (from;
         to) {
       InputStream in = from.getInputStream();
       OutputStream out = to.getOutputStream();
       for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-        if (!answers || !losesAnswers) {
+        if (number > lastSilent && !(answers && losesAnswers)) {
+          LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(n) / bytesPerSecond);
           out.write(buffer, 0, n);
         }
       }
