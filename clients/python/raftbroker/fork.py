@@ -5,16 +5,24 @@ from __future__ import annotations
 
 import os
 import threading
+import time
+from contextlib import suppress
+from pathlib import Path
 from weakref import WeakSet
 
 import grpc
 
+_SHUTDOWN_SECONDS = 2.0
+"""How long a fork waits for gRPC's native threads. They stay if another library of the program uses gRPC."""
+
 _channels: WeakSet[grpc.aio.Channel] = WeakSet()
 _inherited: list[grpc.aio.Channel] = []
-_was_running = _lost = False
+_was_used = _was_running = _lost = False
 
 
 def track(channel: grpc.aio.Channel) -> None:
+    global _was_used
+    _was_used = True
     _channels.add(channel)
 
 
@@ -32,9 +40,24 @@ def require_grpc() -> None:
         )
 
 
+def _has_native_threads() -> bool:
+    """Returns whether gRPC's core has threads; always False without Linux's /proc."""
+    for thread in Path("/proc/self/task").glob("*"):
+        with suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            if (thread / "comm").read_bytes().startswith((b"grpc_", b"event_engine", b"lifeguard")):
+                return True
+    return False
+
+
 def _before() -> None:
-    global _was_running
+    global _was_used, _was_running
     _was_running = is_grpc_running()
+    if _was_used and not _was_running:
+        _was_used = False
+        # The core may shut down in the background. A child would inherit the lock that it holds meanwhile.
+        give_up_at = time.monotonic() + _SHUTDOWN_SECONDS
+        while _has_native_threads() and time.monotonic() < give_up_at:
+            time.sleep(0.001)
 
 
 def _in_child() -> None:
