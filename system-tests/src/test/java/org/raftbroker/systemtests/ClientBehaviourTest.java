@@ -2,7 +2,6 @@ package org.raftbroker.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.raftbroker.systemtests.ClientDriver.BOUND;
 
 import com.google.protobuf.ByteString;
@@ -22,6 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
@@ -233,8 +233,8 @@ class ClientBehaviourTest {
 
   /** A worker used to swallow SIGTERM, so that the web server around it never stopped. */
   @Test
+  @EnabledIf(value = "isDynamic", disabledReason = "the others install no handler")
   void passesSigtermToTheProgramsOwnHandler() throws InterruptedException {
-    assumeTrue(isDynamic(), "the others install no handler");
     createGroup(LONG_LEASE);
     try (ClientDriver worker = ClientDriver.start(language)) {
       worker.connect(address(1));
@@ -276,8 +276,8 @@ class ClientBehaviourTest {
 
   /** Calling a generator runs none of its code, and its messages were acknowledged. */
   @Test
+  @EnabledIf(value = "isDynamic", disabledReason = "the others have no generators")
   void refusesAHandlerThatIsAGenerator() {
-    assumeTrue(isDynamic(), "the others have no generators");
     createGroup(LONG_LEASE);
     enqueue("a", "first");
 
@@ -301,8 +301,8 @@ class ClientBehaviourTest {
 
   /** A forked child waited for ever for a thread that it did not have. */
   @Test
+  @EnabledIf(value = "isBlockingPython", disabledReason = "only Python forks")
   void worksInAForkedChildOrSaysWhyNot() throws InterruptedException {
-    assumeTrue(language.equals("python-blocking"), "only Python forks");
     try (ClientDriver parent = ClientDriver.start(language)) {
       assertThat(parent.ask("fork", subject, address(1)))
           .startsWith("1 2 3 4 SUBJECT_INVALID 5 this process was forked");
@@ -323,8 +323,8 @@ class ClientBehaviourTest {
   }
 
   @Test
+  @EnabledIf(value = "isPython", disabledReason = "only Python has a loop")
   void acknowledgesInALoopButNeverAfterAnException() {
-    assumeTrue(language.startsWith("python"), "only Python has a loop");
     createGroup(LONG_LEASE);
     enqueue("a", "first", "second", "third");
 
@@ -524,8 +524,16 @@ class ClientBehaviourTest {
         .contains("error", "a:1;b:2", "HOST:PORT");
   }
 
-  private boolean isDynamic() {
-    return language.startsWith("python") || language.equals("node");
+  boolean isDynamic() {
+    return isPython() || language.equals("node");
+  }
+
+  boolean isPython() {
+    return language.startsWith("python");
+  }
+
+  boolean isBlockingPython() {
+    return language.equals("python-blocking");
   }
 
   private void createGroup(Duration lease) {
