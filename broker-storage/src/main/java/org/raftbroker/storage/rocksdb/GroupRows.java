@@ -121,7 +121,8 @@ record GroupRows(Database db) {
       byte[] content =
           changed.getValue().isPresent()
               ? null
-              : db.get(deadKey(Rows.DEAD_CONTENT, key.groupId(), key.subject().name(), key.id()));
+              : db.get(
+                  messageKey(Rows.DEAD_CONTENT, key.groupId(), key.subject().name(), key.id()));
       bytes += content == null ? 0 : content.length;
     }
     for (long groupId : changes.endedGroups()) {
