@@ -74,6 +74,9 @@ public final class ReplicatedShard implements Shard {
      */
     @Nullable BrokerException diskFull();
 
+    /** Returns whether half of the reserve of this node's disk is used. */
+    boolean isNearlyFull();
+
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
   }
 
@@ -160,6 +163,11 @@ public final class ReplicatedShard implements Shard {
     return leaders.leads() || leaders.leaderHint() == null
         ? replica.diskFull()
         : leaders.contact.refusal();
+  }
+
+  /** Returns whether this node's disk needs the rest of its reserve for a purge. */
+  public boolean isNearlyFull() {
+    return replica.isNearlyFull();
   }
 
   /** Asks the leader whether it would accept a publish of this node. Call it regularly. */

@@ -64,6 +64,7 @@ public final class LeaderOfOne
   private final AtomicLong term = new AtomicLong(1);
   private volatile Consumer<List<StoredMessage>> listener = messages -> {};
   private volatile boolean hasMajority = true;
+  public volatile boolean isNearlyFull;
 
   public LeaderOfOne(Path directory, long journalBytes) {
     stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
@@ -177,7 +178,10 @@ public final class LeaderOfOne
   }
 
   @Override
-  public @Nullable String impairment() {
+  public boolean isNearlyFull() { return isNearlyFull; }
+
+@Override
+public @Nullable String impairment() {
     return null;
   }
 

@@ -31,7 +31,7 @@ public record Health(
   }
 
   /** Returns whether half of the reserve is used. */
-  boolean isNearlyFull() {
+  public boolean isNearlyFull() {
     return freeBytes < reserveBytes / 2;
   }
 

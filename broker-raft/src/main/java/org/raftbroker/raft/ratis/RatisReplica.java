@@ -335,6 +335,11 @@ final class RatisReplica implements ReplicatedShard.Replica {
   }
 
   @Override
+  public boolean isNearlyFull() {
+    return health.isNearlyFull();
+  }
+
+  @Override
   public @Nullable BrokerException diskFull() {
     return isHere() ? health.diskFull() : null;
   }

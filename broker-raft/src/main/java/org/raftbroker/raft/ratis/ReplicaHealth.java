@@ -178,6 +178,10 @@ final class ReplicaHealth {
     return (known.leader().isLow() == disk.isLow() ? known : update()).diskFull().orElse(null);
   }
 
+  boolean isNearlyFull() {
+    return own(true).isNearlyFull();
+  }
+
   /** Returns why the replica cannot keep up; null if it can. */
   @Nullable String impairment() {
     return impairment;

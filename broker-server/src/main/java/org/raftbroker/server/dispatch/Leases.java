@@ -28,7 +28,7 @@ import org.raftbroker.storage.MessageRun;
  * expire. It turns what happens to them into steps. Only touched on the dispatcher's thread.
  */
 final class Leases {
-  private static final long ARCHIVE_RETRY_MILLIS = 1_000;
+  private static final long PARK_RETRY_MILLIS = 1_000;
 
   private final GroupQueue queue;
   private final Reign reign;
@@ -249,11 +249,15 @@ final class Leases {
       return;
     }
     readsContent = true;
+    if (reign.shard.isNearlyFull()) { // a dead letter is a copy
+      reign.later(PARK_RETRY_MILLIS, () -> readsContent = false);
+      return;
+    }
     reign.when(
         reign.shard.readHere(next.lane.subject, next.letter.getId(), 1),
         (read, failure) -> {
           if (read == null) {
-            reign.later(ARCHIVE_RETRY_MILLIS, () -> readsContent = false);
+            reign.later(PARK_RETRY_MILLIS, () -> readsContent = false);
             return;
           }
           readsContent = false;

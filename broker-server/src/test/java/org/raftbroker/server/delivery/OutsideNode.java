@@ -139,7 +139,10 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
     }
 
     @Override
-    public @Nullable String impairment() {
+    public boolean isNearlyFull() { return false; }
+
+@Override
+public @Nullable String impairment() {
       return null;
     }
 

@@ -117,6 +117,24 @@ final class DispatcherTest {
   }
 
   @Test
+  void aDeadLetterWaitsWhileTheDiskNeedsItsReserve() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    TestWorker failing = new TestWorker(1);
+    Lease poison = failing.next();
+    leader.isNearlyFull = true;
+
+    failing.send(poison, PARK);
+
+    await()
+        .during(Duration.ofMillis(300))
+        .atMost(BOUND)
+        .until(() -> leader.shard.reader().groups("", 1).get(0).parked() == 0);
+    leader.isNearlyFull = false;
+    assertThat(failing.verdict()).isEqualTo(Verdict.SETTLED);
+  }
+
+  @Test
   void aPoisonMessageIsParkedAfterExactlyItsAttemptsAndItsNeighboursLoseNone() {
     create(
         settings()
