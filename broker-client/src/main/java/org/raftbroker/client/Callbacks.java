@@ -5,19 +5,25 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Completes the futures that callers hold, and so runs their callbacks. A callback may block: it
- * delays neither the client's own threads nor another future. Idle threads end by themselves.
- * Thread-safe.
+ * never delays the client's own threads, and other futures only for a moment. One thread runs all
+ * callbacks that are fast. A second one stands by, and takes over when the first is stuck. Idle
+ * threads end by themselves. Thread-safe.
  */
 final class Callbacks {
+  private static final long STUCK_NANOS = 1_000_000;
+
   private final Executor threads = Executors.newCachedThreadPool(new Daemons("callback"));
 
   // Guarded by this. Has at most one element for each call or message in progress.
   private final Queue<Runnable> waiting = new ArrayDeque<>();
-  private boolean threadDue;
+  private long begun;
+  private int running;
+  private boolean hasStandby;
 
   /** Returns the caller's copy of one of the client's futures. Cancelling it cancels the call. */
   <T> CompletableFuture<T> handOver(CompletableFuture<T> own) {
@@ -35,27 +41,43 @@ final class Callbacks {
 
   private synchronized void add(Runnable completion) {
     waiting.add(completion);
-    addThreadIfNeeded();
+    callStandby();
   }
 
-  /** Keeps one thread on its way while completions wait, so fast callbacks need few threads. */
-  private void addThreadIfNeeded() {
-    if (!threadDue && !waiting.isEmpty()) {
-      threadDue = true;
-      threads.execute(this::work);
+  private void callStandby() {
+    if (!hasStandby && !waiting.isEmpty()) {
+      hasStandby = true;
+      threads.execute(this::standBy);
     }
   }
 
-  private void work() {
-    for (Runnable completion = next(true); completion != null; completion = next(false)) {
+  private void standBy() {
+    for (long seen = watch(-1); seen >= 0; seen = watch(seen)) {
+      LockSupport.parkNanos(STUCK_NANOS);
+    }
+    for (Runnable completion = next(); completion != null; completion = next()) {
       completion.run();
     }
   }
 
-  private synchronized @Nullable Runnable next(boolean first) {
-    threadDue &= !first;
+  /** Returns how many completions have begun; -1 if the standby should stop watching, and work. */
+  private synchronized long watch(long seen) {
+    if (running > 0 && begun != seen && !waiting.isEmpty()) {
+      return begun;
+    }
+    hasStandby = false;
+    running++;
+    return -1;
+  }
+
+  private synchronized @Nullable Runnable next() {
     Runnable completion = waiting.poll();
-    addThreadIfNeeded();
+    if (completion == null) {
+      running--;
+    } else {
+      begun++;
+      callStandby();
+    }
     return completion;
   }
 }
