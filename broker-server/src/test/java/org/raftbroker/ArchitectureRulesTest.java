@@ -56,6 +56,7 @@ final class ArchitectureRulesTest {
     wrong(
         "applyReadsThroughTheViewOnly", "raft.apply", "org.raftbroker.storage.ShardReader reader;");
     wrong("raft", "raft", "org.raftbroker.storage.rocksdb.RocksStores stores;");
+    wrong("health", "raft.health", "org.raftbroker.raft.Shard shard;");
     wrong("rpc", "raft.rpc", "org.raftbroker.raft.Shard shard;");
     wrong("ratis", "raft.ratis", "org.raftbroker.storage.postgres.PostgresCatalog catalog;");
     wrong("archive", "raft.archive", "org.raftbroker.storage.postgres.PostgresCatalog catalog;");

@@ -178,10 +178,12 @@ public final class LeaderOfOne
   }
 
   @Override
-  public boolean isNearlyFull() { return isNearlyFull; }
+  public boolean isNearlyFull() {
+    return isNearlyFull;
+  }
 
-@Override
-public @Nullable String impairment() {
+  @Override
+  public @Nullable String impairment() {
     return null;
   }
 

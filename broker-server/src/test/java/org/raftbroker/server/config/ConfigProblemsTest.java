@@ -58,7 +58,7 @@ class ConfigProblemsTest {
             "section unlike any",
             GOOD + "kafka: {brokers: 3}\n",
             "line 11: unknown key kafka; known sections: cluster, node, listen, security, membership,"
-                + " groupCommit, raft, store, archive, cassandra, postgres, delivery, limits,"
+                + " groupCommit, raft, store, disk, archive, cassandra, postgres, delivery, limits,"
                 + " placement, http, tracing, shutdown"),
         file(
             "key unlike any",

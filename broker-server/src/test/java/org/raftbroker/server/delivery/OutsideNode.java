@@ -139,10 +139,12 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
     }
 
     @Override
-    public boolean isNearlyFull() { return false; }
+    public boolean isNearlyFull() {
+      return false;
+    }
 
-@Override
-public @Nullable String impairment() {
+    @Override
+    public @Nullable String impairment() {
       return null;
     }
 
