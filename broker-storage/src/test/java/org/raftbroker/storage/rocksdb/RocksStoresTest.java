@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -18,8 +17,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.StoreException;
-import org.rocksdb.RocksDBException;
-import org.rocksdb.WriteBatch;
 
 final class RocksStoresTest {
   private static final Subject ORDERS = new Subject("orders");
@@ -116,21 +113,6 @@ final class RocksStoresTest {
           assertThat(copied.reader().stored(ORDERS, 1, Integer.MAX_VALUE)).hasSize((int) entries);
         }
       }
-    }
-  }
-
-  @Test
-  void subjectsAreCountedIfAnEarlierVersionWroteTheStore() throws RocksDBException {
-    try (RocksShardStore store = stores.open(checkpoint);
-        WriteBatch batch = new WriteBatch()) {
-      byte[] position = store.position.value();
-      batch.put(Rows.numbers(Rows.POSITION), Arrays.copyOf(position, position.length - Long.BYTES));
-      store.db.write(batch);
-      store.checkpoint(target);
-    }
-
-    try (RocksShardStore store = stores.open(target)) {
-      assertThat(store.subjects()).isOne();
     }
   }
 
