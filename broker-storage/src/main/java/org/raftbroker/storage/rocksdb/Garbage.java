@@ -1,17 +1,20 @@
 package org.raftbroker.storage.rocksdb;
 
-import java.util.List;
-import org.raftbroker.message.StoredMessage;
+import java.nio.ByteBuffer;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.ShardView;
 import org.rocksdb.ColumnFamilyHandle;
+import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
 
 /**
  * What a store has deleted but still has on disk. RocksDB frees it when it merges files, and it
- * merges only when new data arrives. A store that shrinks must therefore be compacted on purpose.
+ * merges only when new data arrives. That is enough while as much arrives as is deleted. A store
+ * that shrinks must be compacted on purpose.
  *
- * <p>The counts are estimates, and begin at 0 when the store is opened. Any thread.
+ * <p>The counts are estimates, and differ between replicas. The apply thread counts; one other
+ * thread compacts.
  */
 final class Garbage {
   /** Less is not worth a compaction. */
@@ -20,24 +23,44 @@ final class Garbage {
   /** A compaction rewrites at most so many bytes for each byte that it frees. */
   private static final long MAX_REWRITTEN = 16;
 
+  private static final long MAX_REWRITTEN_IF_URGENT = 256;
+
+  /** Removal comes in bursts, so a store counts as shrunk only after so many checks in a row. */
+  static final int CHECKS = 5;
+
   /** Roughly, an idempotency key or a row of the expiry index. */
   private static final long ROW_BYTES = 64;
 
   private final Database db;
 
-  // All guarded by "this".
+  // All guarded by "this". The first five are in the row.
   private long messageBytes;
   private long rowBytes;
-  private long shrunkBytes; // how far the content is below its peak since the last compaction
   private long firstNumber = Long.MAX_VALUE; // the subjects that lost messages
   private long lastNumber;
+  private long shrunkBytes; // how far the content is below its peak since the last compaction
+  private long newBytes; // deleted since a compaction was last considered
+  private long lastingBytes; // the lowest shrunkBytes since the checks began
+  private int checks;
+  private boolean wasUrgent;
 
   Garbage(Database db) {
     this.db = db;
+    byte[] row = db.get(Rows.numbers(Rows.GARBAGE));
+    if (row != null) {
+      ByteBuffer in = ByteBuffer.wrap(row);
+      messageBytes = in.getLong();
+      rowBytes = in.getLong();
+      firstNumber = in.getLong();
+      lastNumber = in.getLong();
+      shrunkBytes = in.getLong();
+      newBytes = messageBytes + rowBytes;
+    }
   }
 
   /** Counts what an entry deletes; {@code deadLetterBytes} are those of its dead letters. */
-  synchronized void count(Changes changes, long deadLetterBytes) {
+  synchronized void write(WriteBatch batch, Changes changes, long deadLetterBytes)
+      throws RocksDBException {
     long before = messageBytes + rowBytes;
     for (Changes.RemovedRun run : changes.retention().removed()) {
       count(run.subjectNumber(), run.bytes());
@@ -51,9 +74,16 @@ final class Garbage {
     rowBytes +=
         deadLetterBytes
             + ROW_BYTES * (changes.expiredMessages().size() + changes.expiredKeys().size());
-    shrunkBytes += messageBytes + rowBytes - before;
-    if (shrunkBytes > 0) {
-      shrunkBytes = Math.max(0, shrunkBytes - bytes(changes.messages()));
+    long deleted = messageBytes + rowBytes - before;
+    if (deleted == 0 && shrunkBytes == 0) {
+      return;
+    }
+    long added = changes.messages().stream().mapToLong(message -> message.frame().length).sum();
+    shrunkBytes = Math.max(0, shrunkBytes + deleted - added);
+    lastingBytes = Math.min(lastingBytes, shrunkBytes);
+    newBytes += deleted;
+    if (deleted > 0 || shrunkBytes == 0) {
+      put(batch);
     }
   }
 
@@ -63,48 +93,89 @@ final class Garbage {
     lastNumber = Math.max(lastNumber, subjectNumber);
   }
 
-  private static long bytes(List<StoredMessage> messages) {
-    return messages.stream().mapToLong(message -> message.frame().length).sum();
+  private synchronized void put(WriteBatch batch) throws RocksDBException {
+    batch.put(
+        Rows.numbers(Rows.GARBAGE),
+        ByteBuffer.allocate(5 * Long.BYTES)
+            .putLong(messageBytes)
+            .putLong(rowBytes)
+            .putLong(firstNumber)
+            .putLong(lastNumber)
+            .putLong(shrunkBytes)
+            .array());
   }
 
   /** Does what {@link RocksShardStore#compact} does. */
   boolean compact(boolean urgent) {
-    List<Range> ranges;
+    Range messages;
+    Range rows;
+    long worthBytes;
     synchronized (this) {
-      if ((urgent ? messageBytes + rowBytes : shrunkBytes) < MIN_BYTES) {
+      if (urgent && !wasUrgent) {
+        newBytes = messageBytes + rowBytes; // what was not worth its cost may be so now
+      }
+      wasUrgent = urgent;
+      worthBytes = urgent ? Long.MAX_VALUE : check();
+      if (Math.min(worthBytes, newBytes) < MIN_BYTES) {
         return false;
       }
-      shrunkBytes = 0;
-      ranges =
-          List.of(
-              new Range(
-                  db.messages,
-                  Rows.numbers(Rows.MESSAGE, Math.min(firstNumber, lastNumber)),
-                  Rows.after(Rows.MESSAGE, lastNumber),
-                  messageBytes),
-              new Range(db.rows, new byte[] {0}, new byte[] {Byte.MAX_VALUE}, rowBytes));
+      newBytes = 0;
+      messages =
+          new Range(
+              db.messages,
+              Rows.numbers(Rows.MESSAGE, Math.min(firstNumber, lastNumber)),
+              Rows.after(Rows.MESSAGE, lastNumber),
+              messageBytes);
+      rows = new Range(db.rows, new byte[] {0}, new byte[] {Byte.MAX_VALUE}, rowBytes);
     }
+    long maxRewritten = urgent ? MAX_REWRITTEN_IF_URGENT : MAX_REWRITTEN;
     db.flush();
-    long messages = ranges.get(0).compact(db, urgent);
-    long rows = ranges.get(1).compact(db, urgent);
+    forget(
+        messages.compact(db, worthBytes, maxRewritten), rows.compact(db, worthBytes, maxRewritten));
+    return true;
+  }
+
+  /** Returns by how much the store was shrunk throughout the last checks; 0 until they are over. */
+  private long check() {
+    if (checks == 0) {
+      lastingBytes = shrunkBytes;
+    }
+    checks = lastingBytes < MIN_BYTES ? 0 : (checks + 1) % CHECKS;
+    return checks == 0 ? lastingBytes : 0;
+  }
+
+  private void forget(long freedMessageBytes, long freedRowBytes) {
     synchronized (this) {
-      messageBytes -= messages;
-      rowBytes -= rows;
+      messageBytes -= freedMessageBytes;
+      rowBytes -= freedRowBytes;
+      shrunkBytes = Math.max(0, shrunkBytes - freedMessageBytes - freedRowBytes);
       if (messageBytes == 0) {
         firstNumber = Long.MAX_VALUE;
         lastNumber = 0;
       }
     }
-    return true;
+    db.whileOpen(
+        "write",
+        () -> {
+          try (WriteBatch batch = new WriteBatch()) {
+            put(batch);
+            db.write(batch);
+            return true;
+          }
+        });
   }
 
   /** Keys with some garbage among them. Ranges are never compared, so the arrays do no harm. */
   @SuppressWarnings("ArrayRecordComponent")
   private record Range(ColumnFamilyHandle family, byte[] from, byte[] end, long garbageBytes) {
-    /** Compacts the range if that is worth its cost; returns the garbage that is gone. */
-    long compact(Database db, boolean urgent) {
-      if (garbageBytes == 0
-          || (!urgent && garbageBytes * MAX_REWRITTEN < db.bytes(family, from, end))) {
+    /**
+     * Compacts the range if that is worth its cost; returns the garbage that is gone.
+     *
+     * @param worthBytes more garbage does not count, because RocksDB has probably freed it already
+     */
+    long compact(Database db, long worthBytes, long maxRewritten) {
+      long gain = Math.min(garbageBytes, worthBytes);
+      if (gain == 0 || gain < db.bytes(family, from, end) / maxRewritten) {
         return 0;
       }
       db.compact(family, from, end);

@@ -131,14 +131,12 @@ public final class RocksShardStore implements AutoCloseable {
     // Before the messages leave the store: a reader that misses a message must learn that it is
     // archived. Everything else in a subject's new state becomes visible after the write.
     changes.archived().forEach(subjects::archived);
-    long deadLetterBytes = groups.deletedBytes(changes.groups());
     db.whileOpen(
         "write",
         () -> {
           put(changes);
           return changes;
         });
-    garbage.count(changes, deadLetterBytes);
     passOver(changes.expiredMessages(), changes.expiredKeys());
     // Before the states: a reader of a message must see the settings under which it was published.
     changes.retention().settings().forEach(settings::remember);
@@ -215,6 +213,7 @@ public final class RocksShardStore implements AutoCloseable {
             Rows.expiresKey(message.expiresAtMillis(), message.subjectNumber(), message.id()));
       }
       keys.write(batch, changes);
+      garbage.write(batch, changes, groups.deletedBytes(changes.groups()));
       groups.write(batch, changes.groups());
       Runnable cursorsWritten = cursors.write(batch, changes.logIndex(), changes.groups());
       journal.write(batch, changes);
@@ -412,12 +411,12 @@ public final class RocksShardStore implements AutoCloseable {
   }
 
   /**
-   * Frees the disk space of what was deleted, if the store has shrunk by some megabytes. Blocks
-   * while it rewrites files; entries are applied meanwhile. A checkpoint keeps the files that it
-   * links to. One thread at a time.
+   * Frees the disk space of what was deleted, if the store has been some megabytes smaller for the
+   * last few calls. Call it every second, on one thread. Blocks while it rewrites files; entries
+   * are applied meanwhile. A checkpoint keeps the files that it links to.
    *
-   * @param urgent whether the disk is short of space: then also if the store has not shrunk, and
-   *     whatever it costs
+   * @param urgent whether the disk is short of space: then at once, also if the store has not
+   *     shrunk, and at a higher cost
    * @return whether there was anything to do
    */
   public boolean compact(boolean urgent) {

@@ -55,6 +55,7 @@ import org.raftbroker.storage.VersionedMap;
  * Y epoch subject 0 id                 why the last attempt of an unsettled message failed
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               its body and headers
+ * Z                                    what is deleted but not compacted yet: {@link Garbage}
  * </pre>
  */
 final class Rows {
@@ -85,6 +86,7 @@ final class Rows {
   static final byte REASON = 'Y';
   static final byte DEAD_LETTER = 'E';
   static final byte DEAD_CONTENT = 'F';
+  static final byte GARBAGE = 'Z';
 
   private Rows() {}
 
