@@ -38,7 +38,7 @@ final class GarbageTest {
       assertThat(store.diskBytes()).isGreaterThan(12 * MIB);
       IntStream.range(0, Garbage.CHECKS).forEach(check -> store.compact(false));
 
-      assertThat(store.diskBytes()).isLessThan(MIB);
+      assertThat(store.diskBytes()).as("with a block of the write buffer").isLessThan(4 * MIB);
       assertThat(store.compact(true)).as("anything left").isFalse();
     }
   }
