@@ -1,5 +1,6 @@
 package org.raftbroker.raft;
 
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -40,7 +41,10 @@ final class EntryQueue {
     this.linger = new Linger(System::nanoTime, shared.timer(), this::proposeWaiting);
   }
 
-  /** Adds a submission. Fails at once if this node does not lead. */
+  /**
+   * Adds a submission. Fails at once if this node does not lead. Never completes the future of an
+   * earlier call on the calling thread, because the caller holds a lock.
+   */
   CompletableFuture<Outcome> add(Submission submission) {
     if (!log.leads()) {
       return CompletableFuture.failedFuture(
@@ -54,8 +58,23 @@ final class EntryQueue {
       waitingBytes += added.bytes;
       proposed = proposeWhatMayGo();
     }
-    proposed.forEach(this::follow);
+    proposed.forEach(this::followElsewhere);
     return added.outcome;
+  }
+
+  /** Follows an entry; if that has its outcomes already, on another thread. */
+  private void followElsewhere(Proposed proposed) {
+    AtomicReference<@Nullable Thread> caller = new AtomicReference<>(Thread.currentThread());
+    var unused =
+        proposed.outcomes.whenComplete(
+            (outcomes, failure) -> {
+              if (Thread.currentThread().equals(caller.get())) {
+                shared.timer().execute(() -> finish(proposed, outcomes, failure));
+              } else {
+                finish(proposed, outcomes, failure);
+              }
+            });
+    caller.set(null);
   }
 
   /**

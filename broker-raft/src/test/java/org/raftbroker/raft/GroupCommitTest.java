@@ -248,7 +248,11 @@ class GroupCommitTest {
               answer.completeExceptionally(new CompletionException("leader lost", null));
             }
           };
-      var unused = timer.schedule(tell, random.nextInt(3_000), TimeUnit.MICROSECONDS);
+      if (random.nextInt(4) == 0) {
+        tell.run(); // as if the caller's thread had been descheduled meanwhile
+      } else {
+        var unused = timer.schedule(tell, random.nextInt(3_000), TimeUnit.MICROSECONDS);
+      }
       return answer;
     }
 
