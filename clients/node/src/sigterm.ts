@@ -3,11 +3,25 @@ const GRACE_MILLIS = 3_000;
 
 const drains = new Set<() => void>();
 
-/** Whether a SIGTERM would have ended the process. Any listener, also this one, turns that off. */
-let postponed = false;
+/** The workers for which a SIGTERM waits that would have ended the process. Any listener, also this one, turns that off. */
+let awaited: Set<() => void> | undefined;
+
+/** The package signal-exit listens too, but ends the process only if no other listener exists. Versions 3 and 4 count so. */
+function passiveListeners(): number {
+  const emitters = [
+    Reflect.get(process, "__signal_exit_emitter__"),
+    Reflect.get(globalThis, Symbol.for("signal-exit emitter")),
+  ];
+  return (emitters as ({ count?: number } | undefined)[]).reduce(
+    (sum, emitter) => sum + (emitter?.count ?? 0),
+    0,
+  );
+}
 
 function onSigterm(): void {
-  postponed ||= process.listenerCount("SIGTERM") === 1;
+  if (process.listenerCount("SIGTERM") - passiveListeners() === 1) {
+    awaited ??= new Set(drains);
+  }
   drains.forEach((drain) => drain());
 }
 
@@ -23,10 +37,15 @@ export async function drainingOnSigterm(work: Promise<void>, drain: () => void):
     drains.delete(drain);
     if (drains.size === 0) {
       process.off("SIGTERM", onSigterm);
-      if (postponed) {
-        postponed = false;
-        setTimeout(() => process.kill(process.pid, "SIGTERM"), GRACE_MILLIS).unref();
-      }
+    }
+    if (awaited?.delete(drain) && awaited.size === 0) {
+      setTimeout(end, GRACE_MILLIS).unref();
     }
   }
+}
+
+/** Does not wait for workers that the program has started again meanwhile. */
+function end(): void {
+  process.off("SIGTERM", onSigterm);
+  process.kill(process.pid, "SIGTERM");
 }

@@ -12,6 +12,9 @@ from types import FrameType
 _GRACE_SECONDS = 3.0
 """How long a program without its own handler has to end by itself, after its workers have drained."""
 
+_ending = threading.Event()
+"""Set once a SIGTERM is about to end the program. Workers that the program starts again must not postpone that."""
+
 
 class _Handler:
     """One handler for all workers, because they may end in any order."""
@@ -19,18 +22,28 @@ class _Handler:
     def __init__(self) -> None:
         self.earlier = signal.getsignal(signal.SIGTERM) or signal.SIG_DFL
         self.drains: list[Callable[[], object]] = []
-        self.called = False
+        self.awaited: list[Callable[[], object]] | None = None
+        """The workers for which a SIGTERM waits that would have ended the program."""
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        self.called = True
+        if self.earlier == signal.SIG_DFL and self.awaited is None:
+            self.awaited = list(self.drains)
         for drain in self.drains:
             drain()
         if callable(self.earlier):
             self.earlier(number, frame)
 
-    def uninstall(self) -> None:
-        signal.signal(signal.SIGTERM, self.earlier)
-        if self.called and self.earlier == signal.SIG_DFL:
+    def remove(self, drain: Callable[[], object]) -> None:
+        self.drains.remove(drain)
+        if self.awaited and drain in self.awaited:
+            self.awaited.remove(drain)
+        replaced = signal.getsignal(signal.SIGTERM) is not self
+        if replaced:
+            return
+        if not self.drains or self.awaited == []:
+            signal.signal(signal.SIGTERM, self.earlier)
+        if self.awaited == []:
+            _ending.set()
             end = threading.Timer(_GRACE_SECONDS, os.kill, (os.getpid(), signal.SIGTERM))
             end.daemon = True
             end.start()
@@ -39,7 +52,7 @@ class _Handler:
 @contextmanager
 def on_sigterm(drain: Callable[[], object], wanted: bool) -> Iterator[None]:
     """Calls `drain` for each SIGTERM. The last block that ends restores the earlier handler."""
-    if not wanted or threading.current_thread() is not threading.main_thread():
+    if not wanted or _ending.is_set() or threading.current_thread() is not threading.main_thread():
         yield
         return
     current = signal.getsignal(signal.SIGTERM)
@@ -49,14 +62,12 @@ def on_sigterm(drain: Callable[[], object], wanted: bool) -> Iterator[None]:
     try:
         yield
     finally:
-        handler.drains.remove(drain)
-        replaced = signal.getsignal(signal.SIGTERM) is not handler
-        if not handler.drains and not replaced:
-            handler.uninstall()
+        handler.remove(drain)
 
 
 def _after_fork() -> None:
     """Lets SIGTERM end a child, such as one of a pool. It has none of its parent's workers."""
+    _ending.clear()
     if isinstance(handler := signal.getsignal(signal.SIGTERM), _Handler):
         signal.signal(signal.SIGTERM, handler.earlier)
 
