@@ -1,12 +1,12 @@
 package org.raftbroker.raft;
 
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;

@@ -83,8 +83,8 @@ public final class Disk implements AutoCloseable {
   private void measure(long millisSinceLast) {
     try {
       freeBytes = store.getUsableSpace();
-      // It takes a little more to resume, so that publishing does not stop and start all the time.
-      boolean low = freeBytes < budget.reserveBytes() + (isLow ? budget.reserveBytes() / 8 : 0);
+      long reserveBytes = budget.reserveBytes();
+      boolean low = freeBytes < (isLow ? DiskBudget.resumeBytes(reserveBytes) : reserveBytes);
       if (low != isLow) {
         isLow = low;
         log.atLevel(low ? Level.WARN : Level.INFO)

@@ -28,6 +28,11 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
         config.reserveBytes() > 0 ? config.reserveBytes() : Math.min(tenth, totalBytes / 4));
   }
 
+  /** Returns the free space at which a low disk has room again; more, so that it does not flap. */
+  static long resumeBytes(long reserveBytes) {
+    return reserveBytes + reserveBytes / 8;
+  }
+
   /** Returns the most bytes of a shard's log between two snapshots, and those of its journal. */
   public long logBytes(int shards) {
     return Math.max(MIB, totalBytes / 32 / shards);

@@ -87,10 +87,10 @@ public record ShardHealth(
     return new BrokerException(
         Reason.DISK_FULL,
         String.format(
-            "the disk of node %s has %s bytes free, and keeps a reserve of %s (disk.reserveBytes);"
-                + " purge, delete or limit subjects (\"brokerctl subjects\"), or enlarge the disks;"
-                + " publishing then resumes by itself",
-            memberId, disk.freeBytes(), disk.reserveBytes()));
+            "the disk of node %s has reached its reserve (disk.reserveBytes): it has %s bytes free,"
+                + " and publishing resumes by itself at %s; purge, delete or limit subjects"
+                + " (\"brokerctl subjects\"), or enlarge the disks",
+            memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
   }
 
   /**

@@ -115,12 +115,14 @@ final class Leadership {
       stalledMillis = 0;
       replica.health.isMuted = false;
     }
-    gaveWay = replica.health.isMuted;
+    if (nextNanos.isDone()) { // a hand-over in progress may succeed although its cause is gone
+      gaveWay = replica.health.isMuted;
+    }
     health.handOver().ifPresent(this::begin);
   }
 
   private void begin(HandOver wanted) {
-    gaveWay = wanted.cause() != Cause.NOT_PREFERRED;
+    gaveWay |= wanted.cause() != Cause.NOT_PREFERRED;
     if (wanted.cause() == Cause.SLOW && replica.health.isStalled()) {
       stalledMillis += PERIOD_MILLIS;
       replica.health.isMuted = stalledMillis > MUTE_AFTER_MILLIS;

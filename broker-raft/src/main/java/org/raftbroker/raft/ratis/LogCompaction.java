@@ -5,12 +5,12 @@ import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Bounds the disk space of a replica. It takes a snapshot when the log has grown, and drops the log
@@ -25,6 +25,8 @@ final class LogCompaction {
   /** Less disk space is not worth a snapshot, and a shorter log is not worth dropping. */
   private static final long MIN_BYTES = 4L << 20;
 
+  private static final long MIN_BYTES_IF_LOW = 128L << 10;
+
   /** A snapshot is renewed once it alone holds this part of the store's size. */
   private static final long STORE_PER_PINNED = 16;
 
@@ -32,28 +34,46 @@ final class LogCompaction {
   private static final long PINNED_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final RatisReplica replica;
-  private final ReplicatedShard shard;
   private final RaftConfig config;
   private final Disk disk;
 
   // Only touched by limitLog.
   private @Nullable ShardStateMachine snapshotted;
   private long droppableIndex = RaftLog.INVALID_LOG_INDEX;
+  private boolean isFailing;
   private long checkedNanos = System.nanoTime();
 
   private volatile boolean holdsGarbage;
 
-  LogCompaction(RatisReplica replica, ReplicatedShard shard, RaftConfig config, Disk disk) {
+  LogCompaction(RatisReplica replica, RaftConfig config, Disk disk) {
     this.replica = replica;
-    this.shard = shard;
     this.config = config;
     this.disk = disk;
   }
 
+  /** Compacts a part of the store, once the snapshots have released what the last part replaced. */
   void compactStore() {
     RocksShardStore store = replica.reader.store();
-    if (store != null && replica.isIntact() && store.compact(disk.isLow())) {
-      holdsGarbage = true;
+    if (store == null || !replica.isIntact() || holdsGarbage) {
+      return;
+    }
+    long roomBytes = Math.max(1, Math.min(disk.budget().mergeBytes() / 2, disk.freeBytes() / 4));
+    try {
+      if (store.compact(disk.isLow(), roomBytes)) {
+        holdsGarbage = true;
+      }
+    } catch (StoreException e) {
+      stopIfBroken(store, e);
+      throw e;
+    }
+  }
+
+  /** Takes the replica out of service, so that it is repaired or opened again. */
+  private void stopIfBroken(@Nullable RocksShardStore store, StoreException failure) {
+    if (failure.isDamage()) {
+      replica.damaged(failure);
+    } else if (store != null && store.hasFailed()) {
+      replica.outOfService("the store cannot write its files", failure);
     }
   }
 
@@ -74,8 +94,11 @@ final class LogCompaction {
   private boolean isSnapshotDue(ShardStateMachine machine) throws IOException {
     if (disk.isLow() || System.nanoTime() - checkedNanos > PINNED_CHECK_NANOS) {
       checkedNanos = System.nanoTime();
-      long tolerated = disk.isLow() ? 0 : replica.reader.extent().diskBytes() / STORE_PER_PINNED;
-      if (machine.pinnedBytes() >= Math.max(MIN_BYTES, tolerated)) {
+      long tolerated =
+          disk.isLow()
+              ? MIN_BYTES_IF_LOW
+              : Math.max(MIN_BYTES, replica.reader.extent().diskBytes() / STORE_PER_PINNED);
+      if (machine.pinnedBytes() >= tolerated) {
         holdsGarbage = true;
       }
     }
@@ -102,25 +125,22 @@ final class LogCompaction {
 
   private void snapshot(ShardStateMachine machine) throws IOException {
     boolean heldGarbage = holdsGarbage;
-    holdsGarbage = false;
     try {
-      if (!machine.snapshot() && heldGarbage) {
-        holdsGarbage = true;
-        var unused = shard.writeEmptyEntry(); // a snapshot is named after its last entry
-        return;
-      }
+      machine.snapshot();
     } catch (IOException | StoreException e) {
-      if (heldGarbage) {
-        holdsGarbage = true;
-      }
-      log.atWarn()
+      log.atLevel(isFailing ? Level.DEBUG : Level.WARN)
           .setCause(e)
           .addKeyValue("shard", replica.number)
           .log("snapshot failed; the log grows until one succeeds");
-      if (e instanceof StoreException failure && failure.isDamage()) {
-        replica.damaged(failure);
+      isFailing = true;
+      if (e instanceof StoreException failure) {
+        stopIfBroken(replica.reader.store(), failure);
       }
       return;
+    }
+    isFailing = false;
+    if (heldGarbage) {
+      holdsGarbage = false;
     }
     checkedNanos = System.nanoTime();
     snapshotted = machine;

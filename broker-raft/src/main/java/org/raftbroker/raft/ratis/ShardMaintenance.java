@@ -29,6 +29,9 @@ final class ShardMaintenance implements AutoCloseable {
 
   private static final long PERIOD_MILLIS = 1_000;
 
+  /** Shorter, because a snapshot keeps the files that a compaction has replaced. */
+  private static final long SNAPSHOT_PERIOD_MILLIS = 250;
+
   private static final int MAX_STEPS_AT_A_TIME = 4;
 
   /** A step calls other nodes, and cannot be interrupted meanwhile. */
@@ -78,7 +81,7 @@ final class ShardMaintenance implements AutoCloseable {
               shard,
               new Leadership(replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
               new AgeLimit(shard, shared.clockMillis()),
-              new LogCompaction(replica, shard, config, disk)));
+              new LogCompaction(replica, config, disk)));
     }
   }
 
@@ -86,7 +89,7 @@ final class ShardMaintenance implements AutoCloseable {
     repeat("leadership", Leadership.PERIOD_MILLIS, each(parts -> parts.leadership.check()));
     repeat("shard-maintenance", PERIOD_MILLIS, each(this::maintain));
     repeat("removal", PERIOD_MILLIS, this::remove);
-    repeat("snapshots", PERIOD_MILLIS, each(parts -> parts.compaction.limitLog()));
+    repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, each(parts -> parts.compaction.limitLog()));
     repeat("compactions", PERIOD_MILLIS, each(parts -> parts.compaction.compactStore()));
   }
 

@@ -297,20 +297,20 @@ final class ShardStateMachine extends BaseStateMachine {
     return snapshot == null ? RaftLog.INVALID_LOG_INDEX : snapshot.getIndex();
   }
 
-  /** Takes a snapshot; false if there is no new entry. Blocks; entries are applied meanwhile. */
-  boolean snapshot() throws IOException {
+  /**
+   * Takes a snapshot, even of the same entry as the last. Blocks; entries are applied meanwhile.
+   */
+  void snapshot() throws IOException {
     synchronized (snapshotLock) {
       RocksShardStore store = replica.reader.store();
       if (store == null || !isRunning()) {
-        return false;
+        return;
       }
       entriesSinceSnapshot.set(0);
       bytesSinceSnapshot.set(0);
-      boolean isNew = store.appliedIndex() > snapshotIndex();
-      if (isNew) {
+      if (store.appliedIndex() >= Math.max(0, snapshotIndex())) {
         publishSnapshot(store);
       }
-      return isNew;
     }
   }
 

@@ -24,11 +24,13 @@ import org.jspecify.annotations.Nullable;
  * snapshot.<term>_<index>}. Ratis copies the directory that contains them to a lagging follower,
  * and replaces the one there as a whole.
  *
+ * <p>A snapshot of the same entry, after its store was compacted, has a suffix: .1, .2, …
+ *
  * <p>A snapshot is created by a rename, so a directory with a matching name is complete. An
  * interrupted checkpoint by RocksDB, or copy by Ratis, has another name.
  */
 final class SnapshotDirectory implements StateMachineStorage {
-  private static final Pattern NAME = Pattern.compile("snapshot\\.(\\d+)_(\\d+)");
+  private static final Pattern NAME = Pattern.compile("snapshot\\.(\\d+)_(\\d+)(?:\\.(\\d+))?");
   private static final String UNFINISHED = "unfinished";
 
   /** Suffix of the file that Ratis leaves beside each file that it received. */
@@ -59,7 +61,7 @@ final class SnapshotDirectory implements StateMachineStorage {
     try (Stream<Path> children = Files.list(place)) {
       return children
           .flatMap(Named::of)
-          .sorted(Comparator.comparing(Named::at).reversed())
+          .sorted(Comparator.comparing(Named::at).thenComparing(Named::renewals).reversed())
           .toList();
     }
   }
@@ -190,8 +192,13 @@ final class SnapshotDirectory implements StateMachineStorage {
 
   void publish(TermIndex at) throws IOException {
     syncMembers();
-    Path snapshot = place().resolve("snapshot." + at.getTerm() + "_" + at.getIndex());
-    deleteTree(snapshot);
+    String suffix =
+        newestFirst(place()).stream()
+            .filter(earlier -> earlier.at.equals(at))
+            .findFirst()
+            .map(earlier -> "." + (earlier.renewals + 1))
+            .orElse("");
+    Path snapshot = place().resolve("snapshot." + at.getTerm() + "_" + at.getIndex() + suffix);
     Files.move(place().resolve(UNFINISHED), snapshot, StandardCopyOption.ATOMIC_MOVE);
     Durable.sync(place());
     reload();
@@ -230,14 +237,15 @@ final class SnapshotDirectory implements StateMachineStorage {
     }
   }
 
-  private record Named(Path path, TermIndex at) {
+  private record Named(Path path, TermIndex at, long renewals) {
     static Stream<Named> of(Path path) {
       Matcher name = NAME.matcher(path.getFileName().toString());
       return name.matches()
           ? Stream.of(
               new Named(
                   path,
-                  TermIndex.valueOf(Long.parseLong(name.group(1)), Long.parseLong(name.group(2)))))
+                  TermIndex.valueOf(Long.parseLong(name.group(1)), Long.parseLong(name.group(2))),
+                  name.group(3) == null ? 0 : Long.parseLong(name.group(3))))
           : Stream.empty();
     }
   }

@@ -2,13 +2,18 @@ package org.raftbroker.storage.rocksdb;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.StoreException;
 import org.rocksdb.Checkpoint;
@@ -23,6 +28,7 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
 import org.rocksdb.SizeApproximationFlag;
 import org.rocksdb.Slice;
+import org.rocksdb.SstFileMetaData;
 import org.rocksdb.Status;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
@@ -208,7 +214,7 @@ final class Database implements AutoCloseable {
         if (!isIncomplete(e)) {
           throw e;
         }
-        if (db.getLongProperty("rocksdb.background-errors") > 0) {
+        if (hasFailed()) {
           throw new RocksDBException(
               "a file could not be written; check that the disk has space and is healthy");
         }
@@ -259,14 +265,54 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /** Merges the files of a range, which drops what was deleted. Closing the database ends it. */
-  void compact(ColumnFamilyHandle family, byte[] from, byte[] end) {
+  /**
+   * Merges the files of a range, which drops what was deleted. Closing the database ends it.
+   *
+   * @return the size of the new files, which may reach beyond the range
+   */
+  long compact(ColumnFamilyHandle family, byte[] from, byte[] end) {
+    Set<String> before = files(family).map(SstFileMetaData::fileName).collect(Collectors.toSet());
     whileOpen(
         "compact",
         () -> {
           db.compactRange(family, from, end, besideOthers);
           return true;
         });
+    return files(family)
+        .filter(file -> !before.contains(file.fileName()))
+        .mapToLong(SstFileMetaData::size)
+        .sum();
+  }
+
+  private Stream<SstFileMetaData> files(ColumnFamilyHandle family) {
+    return whileOpen("list", () -> db.getColumnFamilyMetaData(family)).levels().stream()
+        .flatMap(level -> level.files().stream());
+  }
+
+  /**
+   * Returns the key after the files that end first behind {@code from}: at least one, and as many
+   * as have so many bytes. Returns {@code end} if that comes earlier.
+   */
+  byte[] keyAfter(ColumnFamilyHandle family, byte[] from, byte[] end, long bytes) {
+    List<SstFileMetaData> files =
+        files(family)
+            .filter(file -> Arrays.compareUnsigned(file.largestKey(), from) >= 0)
+            .sorted(Comparator.comparing(SstFileMetaData::largestKey, Arrays::compareUnsigned))
+            .toList();
+    long left = bytes;
+    for (SstFileMetaData file : files) {
+      left -= file.size();
+      byte[] next = Arrays.copyOf(file.largestKey(), file.largestKey().length + 1);
+      if (left <= 0) {
+        return Arrays.compareUnsigned(next, end) < 0 ? next : end;
+      }
+    }
+    return end;
+  }
+
+  /** Returns whether a file could not be written; the database must then be opened again. */
+  boolean hasFailed() {
+    return whileOpen("ask", () -> db.getLongProperty("rocksdb.background-errors") > 0);
   }
 
   /** Returns the bytes of a range in files, roughly. */

@@ -1,6 +1,10 @@
 package org.raftbroker.storage.rocksdb;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.List;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.ShardView;
@@ -20,6 +24,8 @@ final class Garbage {
   /** Less is not worth a compaction. */
   private static final long MIN_BYTES = 4L << 20;
 
+  private static final long MIN_BYTES_IF_URGENT = 128L << 10;
+
   /** A compaction rewrites at most so many bytes for each byte that it frees. */
   private static final long MAX_REWRITTEN = 16;
 
@@ -32,6 +38,9 @@ final class Garbage {
   private static final long ROW_BYTES = 64;
 
   private final Database db;
+
+  // Only touched by the thread that compacts.
+  private final Deque<Range> work = new ArrayDeque<>();
 
   // All guarded by "this". The first five are in the row.
   private long messageBytes;
@@ -106,32 +115,52 @@ final class Garbage {
   }
 
   /** Does what {@link RocksShardStore#compact} does. */
-  boolean compact(boolean urgent) {
-    Range messages;
-    Range rows;
+  boolean compact(boolean urgent, long roomBytes) {
+    if (work.isEmpty() && !plan(urgent)) {
+      return false;
+    }
+    for (long left = roomBytes; left > 0 && !work.isEmpty(); ) {
+      Range range = work.element();
+      left -= range.compactNext(db, roomBytes / 2);
+      if (range.isDone()) {
+        forget(work.remove());
+      }
+    }
+    return true;
+  }
+
+  /** Returns whether there is new garbage; if so, plans the compactions that are worth it. */
+  private boolean plan(boolean urgent) {
+    List<Range> ranges;
     long worthBytes;
     synchronized (this) {
       if (urgent && !wasUrgent) {
         newBytes = messageBytes + rowBytes; // what was not worth its cost may be so now
       }
       wasUrgent = urgent;
+      // More does not count, because RocksDB has probably freed it already.
       worthBytes = urgent ? Long.MAX_VALUE : check();
-      if (Math.min(worthBytes, newBytes) < MIN_BYTES) {
+      if (Math.min(worthBytes, newBytes) < (urgent ? MIN_BYTES_IF_URGENT : MIN_BYTES)) {
         return false;
       }
       newBytes = 0;
-      messages =
-          new Range(
-              db.messages,
-              Rows.numbers(Rows.MESSAGE, Math.min(firstNumber, lastNumber)),
-              Rows.after(Rows.MESSAGE, lastNumber),
-              messageBytes);
-      rows = new Range(db.rows, new byte[] {0}, new byte[] {Byte.MAX_VALUE}, rowBytes);
+      ranges =
+          List.of(
+              new Range(
+                  db.messages,
+                  Rows.numbers(Rows.MESSAGE, Math.min(firstNumber, lastNumber)),
+                  Rows.after(Rows.MESSAGE, lastNumber),
+                  messageBytes),
+              new Range(db.rows, new byte[] {0}, new byte[] {Byte.MAX_VALUE}, rowBytes));
     }
-    long maxRewritten = urgent ? MAX_REWRITTEN_IF_URGENT : MAX_REWRITTEN;
     db.flush();
-    forget(
-        messages.compact(db, worthBytes, maxRewritten), rows.compact(db, worthBytes, maxRewritten));
+    for (Range range : ranges) {
+      long gain = Math.min(range.garbageBytes, worthBytes);
+      long cost = db.bytes(range.family, range.from, range.end);
+      if (gain > 0 && gain >= cost / (urgent ? MAX_REWRITTEN_IF_URGENT : MAX_REWRITTEN)) {
+        work.add(range);
+      }
+    }
     return true;
   }
 
@@ -144,11 +173,15 @@ final class Garbage {
     return checks == 0 ? lastingBytes : 0;
   }
 
-  private void forget(long freedMessageBytes, long freedRowBytes) {
+  private void forget(Range compacted) {
     synchronized (this) {
-      messageBytes -= freedMessageBytes;
-      rowBytes -= freedRowBytes;
-      shrunkBytes = Math.max(0, shrunkBytes - freedMessageBytes - freedRowBytes);
+      if (compacted.family.equals(db.messages)) {
+        messageBytes -= compacted.garbageBytes;
+      } else {
+        rowBytes -= compacted.garbageBytes;
+      }
+      // What was deleted during the compaction is still to do.
+      shrunkBytes = Math.max(Math.min(shrunkBytes, newBytes), shrunkBytes - compacted.garbageBytes);
       if (messageBytes == 0) {
         firstNumber = Long.MAX_VALUE;
         lastNumber = 0;
@@ -165,21 +198,30 @@ final class Garbage {
         });
   }
 
-  /** Keys with some garbage among them. Ranges are never compared, so the arrays do no harm. */
-  @SuppressWarnings("ArrayRecordComponent")
-  private record Range(ColumnFamilyHandle family, byte[] from, byte[] end, long garbageBytes) {
-    /**
-     * Compacts the range if that is worth its cost; returns the garbage that is gone.
-     *
-     * @param worthBytes more garbage does not count, because RocksDB has probably freed it already
-     */
-    long compact(Database db, long worthBytes, long maxRewritten) {
-      long gain = Math.min(garbageBytes, worthBytes);
-      if (gain == 0 || gain < db.bytes(family, from, end) / maxRewritten) {
-        return 0;
-      }
-      db.compact(family, from, end);
-      return garbageBytes;
+  /** Keys with some garbage among them, which are compacted from the lowest one on. */
+  private static final class Range {
+    final ColumnFamilyHandle family;
+    final byte[] end;
+    final long garbageBytes;
+    byte[] from;
+
+    Range(ColumnFamilyHandle family, byte[] from, byte[] end, long garbageBytes) {
+      this.family = family;
+      this.from = from;
+      this.end = end;
+      this.garbageBytes = garbageBytes;
+    }
+
+    /** Compacts about so many bytes of files; returns how many were written in their place. */
+    long compactNext(Database db, long bytes) {
+      byte[] to = db.keyAfter(family, from, end, bytes);
+      long written = db.compact(family, from, to);
+      from = to;
+      return written;
+    }
+
+    boolean isDone() {
+      return Arrays.equals(from, end);
     }
   }
 }

@@ -417,10 +417,16 @@ public final class RocksShardStore implements AutoCloseable {
    *
    * @param urgent whether the disk is short of space: then at once, also if the store has not
    *     shrunk, and at a higher cost
+   * @param roomBytes stops after it has written about so many bytes; the next call continues
    * @return whether there was anything to do
    */
-  public boolean compact(boolean urgent) {
-    return garbage.compact(urgent);
+  public boolean compact(boolean urgent, long roomBytes) {
+    return garbage.compact(urgent, roomBytes);
+  }
+
+  /** Returns whether a file could not be written; the store must then be opened again. */
+  public boolean hasFailed() {
+    return db.hasFailed();
   }
 
   /** Returns the bytes on disk, roughly. */

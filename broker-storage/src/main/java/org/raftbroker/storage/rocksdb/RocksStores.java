@@ -26,6 +26,7 @@ import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
 import org.rocksdb.NativeLibraryLoader;
 import org.rocksdb.Options;
+import org.rocksdb.RateLimiter;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksObject;
@@ -47,6 +48,7 @@ public final class RocksStores implements AutoCloseable {
 
   private static final long MIN_WRITE_BUFFER_BYTES = 4L << 20;
   private static final long MAX_FILE_BYTES = 64L << 20;
+  private static final long MAX_BYTES_PER_SECOND = 1L << 40;
 
   /**
    * How many new files are merged at a time. New files overlap if messages arrive on many subjects.
@@ -77,6 +79,7 @@ public final class RocksStores implements AutoCloseable {
   private final Cache writeBufferAccount;
   private final WriteBufferManager writeBuffers;
   private final BloomFilter filter;
+  private final RateLimiter writeRate;
   private final DBOptions options;
   private final ColumnFamilyOptions messageOptions;
   private final ColumnFamilyOptions rowOptions;
@@ -108,6 +111,8 @@ public final class RocksStores implements AutoCloseable {
     writeBufferAccount = new LRUCache(bufferBytes);
     writeBuffers = new WriteBufferManager(bufferBytes, writeBufferAccount);
     filter = new BloomFilter(10);
+    // The files that a merge replaces stay until the next snapshot, up to a second later.
+    writeRate = new RateLimiter(Math.min(mergeBytes, MAX_BYTES_PER_SECOND));
     Env.getDefault().setBackgroundThreads(BACKGROUND_THREADS);
     options =
         new DBOptions()
@@ -116,6 +121,7 @@ public final class RocksStores implements AutoCloseable {
             .setAtomicFlush(true)
             .setParanoidChecks(true)
             .setWriteBufferManager(writeBuffers)
+            .setRateLimiter(writeRate)
             .setMaxBackgroundJobs(BACKGROUND_THREADS)
             .setMaxOpenFiles(512)
             // In small parts, so that the fsync of a log does not wait for a whole file.
@@ -358,6 +364,7 @@ public final class RocksStores implements AutoCloseable {
             messageOptions,
             rowOptions,
             filter,
+            writeRate,
             writeBuffers,
             writeBufferAccount,
             blockCache)

@@ -13,6 +13,7 @@ import org.raftbroker.message.Subject;
 
 final class GarbageTest {
   private static final int MIB = 1 << 20;
+  private static final long ROOM = 100 * MIB;
   private static final Subject ORDERS = new Subject("orders");
 
   private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
@@ -36,10 +37,10 @@ final class GarbageTest {
 
     try (RocksShardStore store = stores.open(directory.resolve("store"))) {
       assertThat(store.diskBytes()).isGreaterThan(12 * MIB);
-      IntStream.range(0, Garbage.CHECKS).forEach(check -> store.compact(false));
+      IntStream.range(0, Garbage.CHECKS).forEach(check -> store.compact(false, ROOM));
 
       assertThat(store.diskBytes()).as("with a block of the write buffer").isLessThan(4 * MIB);
-      assertThat(store.compact(true)).as("anything left").isFalse();
+      assertThat(store.compact(true, ROOM)).as("anything left").isFalse();
     }
   }
 
@@ -50,19 +51,49 @@ final class GarbageTest {
         publish(store, second, 5);
         entry(store, second + 1).expire(100).write();
 
-        assertThat(store.compact(false)).isFalse();
+        assertThat(store.compact(false, ROOM)).isFalse();
       }
 
-      assertThat(store.compact(true)).isTrue();
+      assertThat(store.compact(true, ROOM)).isTrue();
     }
+  }
+
+  /** In the past, one compaction rewrote everything, beside the files that a snapshot kept. */
+  @Test
+  void aCompactionStopsWhenItHasUsedItsRoom() {
+    try (RocksShardStore store = stores.open(directory.resolve("store"))) {
+      for (int file = 0; file < 8; file++) {
+        publish(store, 1, 1);
+        entry(store, 1).append(ORDERS, randomBody()).write();
+        store.db.flush();
+        store.db.compact(
+            store.db.messages, Rows.messageKey(1, 2 * file + 1), Rows.messageKey(1, 99));
+      }
+      for (int file = 0; file < 8; file++) {
+        entry(store, 2).expire(1).write();
+        store.db.flush();
+      }
+
+      int calls = 0;
+      while (store.compact(true, 2 * MIB)) {
+        calls++;
+      }
+
+      assertThat(calls).isGreaterThan(2);
+      assertThat(store.diskBytes()).isLessThan(12 * MIB);
+    }
+  }
+
+  private byte[] randomBody() {
+    byte[] body = new byte[MIB];
+    random.nextBytes(body);
+    return body;
   }
 
   /** Publishes messages that expire a millisecond later. */
   private void publish(RocksShardStore store, long timeMillis, int mebibytes) {
     for (int i = 0; i < mebibytes; i++) {
-      byte[] body = new byte[MIB];
-      random.nextBytes(body);
-      entry(store, timeMillis).append(ORDERS, body, timeMillis + 1).write();
+      entry(store, timeMillis).append(ORDERS, randomBody(), timeMillis + 1).write();
     }
   }
 }
