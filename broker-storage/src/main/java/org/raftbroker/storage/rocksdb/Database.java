@@ -20,6 +20,7 @@ import org.rocksdb.Checkpoint;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.CompactRangeOptions;
 import org.rocksdb.FlushOptions;
+import org.rocksdb.MutableColumnFamilyOptions;
 import org.rocksdb.Range;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.ReadTier;
@@ -282,6 +283,18 @@ final class Database implements AutoCloseable {
         .filter(file -> !before.contains(file.fileName()))
         .mapToLong(SstFileMetaData::size)
         .sum();
+  }
+
+  /** Stops or resumes the merges of messages that RocksDB begins by itself. */
+  void pauseMerges(boolean paused) {
+    whileOpen(
+        "configure",
+        () -> {
+          db.setOptions(
+              messages,
+              MutableColumnFamilyOptions.builder().setDisableAutoCompactions(paused).build());
+          return true;
+        });
   }
 
   private Stream<SstFileMetaData> files(ColumnFamilyHandle family) {

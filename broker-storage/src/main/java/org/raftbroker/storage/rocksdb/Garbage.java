@@ -41,6 +41,7 @@ final class Garbage {
 
   // Only touched by the thread that compacts.
   private final Deque<Range> work = new ArrayDeque<>();
+  private boolean isPaused;
 
   // All guarded by "this". The first five are in the row.
   private long messageBytes;
@@ -117,8 +118,10 @@ final class Garbage {
   /** Does what {@link RocksShardStore#compact} does. */
   boolean compact(boolean urgent, long roomBytes) {
     if (work.isEmpty() && !plan(urgent)) {
+      pauseMerges(false);
       return false;
     }
+    pauseMerges(urgent);
     for (long left = roomBytes; left > 0 && !work.isEmpty(); ) {
       Range range = work.element();
       left -= range.compactNext(db, roomBytes / 2);
@@ -126,7 +129,16 @@ final class Garbage {
         forget(work.remove());
       }
     }
+    pauseMerges(urgent && !work.isEmpty());
     return true;
+  }
+
+  /** RocksDB would merge all that the deletions touch at once, without regard to the room. */
+  private void pauseMerges(boolean paused) {
+    if (paused != isPaused) {
+      db.pauseMerges(paused);
+      isPaused = paused;
+    }
   }
 
   /** Returns whether there is new garbage; if so, plans the compactions that are worth it. */
@@ -153,6 +165,7 @@ final class Garbage {
                   messageBytes),
               new Range(db.rows, new byte[] {0}, new byte[] {Byte.MAX_VALUE}, rowBytes));
     }
+    pauseMerges(urgent);
     db.flush();
     for (Range range : ranges) {
       long gain = Math.min(range.garbageBytes, worthBytes);

@@ -142,8 +142,8 @@ public final class RocksStores implements AutoCloseable {
             .setArenaBlockSize(Math.min(writeBufferBytes / BLOCKS, blockBytes))
             .setMaxWriteBufferNumber(3)
             .setLevel0FileNumCompactionTrigger(mergedFiles)
-            .setLevel0SlowdownWritesTrigger(2 * MERGED_FILES)
-            .setLevel0StopWritesTrigger(3 * MERGED_FILES)
+            .setLevel0SlowdownWritesTrigger(2 * mergedFiles)
+            .setLevel0StopWritesTrigger(3 * mergedFiles)
             // This level is rewritten each time that new files are merged into it, so it should not
             // be much larger than all of them together.
             .setMaxBytesForLevelBase(2L * mergedFiles * writeBufferBytes)
@@ -171,6 +171,8 @@ public final class RocksStores implements AutoCloseable {
     rowOptions =
         new ColumnFamilyOptions(messageOptions)
             .setLevel0FileNumCompactionTrigger(MERGED_ROW_FILES)
+            .setLevel0SlowdownWritesTrigger(2 * MERGED_FILES)
+            .setLevel0StopWritesTrigger(3 * MERGED_FILES)
             .setMaxBytesForLevelBase(MERGED_ROW_FILES * writeBufferBytes)
             .setMemtableWholeKeyFiltering(true)
             .setMemtablePrefixBloomSizeRatio(0.01);
