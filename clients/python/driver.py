@@ -65,6 +65,7 @@ def fork(subject: str, address: str) -> str:
 
         receiver, sender = multiprocessing.Pipe(duplex=False)
         multiprocessing.get_context("fork").Process(target=publish).start()
+        sender.close()  # so that a child that dies ends the wait
         answer = receiver.recv()
         return answer.reason if isinstance(answer, BrokerError) else answer
 

@@ -2,6 +2,7 @@
 subscribes without gaps or duplicates, fetches messages, and works for groups. It needs only one node of the cluster
 that it can reach."""
 
+from raftbroker import _environment as _environment
 from raftbroker.blocking import BlockingClient, BlockingPublisher
 from raftbroker.client import Client
 from raftbroker.contract.admin_pb2 import (

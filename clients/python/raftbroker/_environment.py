@@ -1,0 +1,6 @@
+"""Settings that gRPC reads when it is imported. The package imports this module first."""
+
+import os
+
+# gRPC's own support for forks restarts its threads in the child, where they crash if the parent had a stream open.
+os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
