@@ -86,6 +86,7 @@ final class LogSender extends LogAppenderBase {
       while (isRunning()) {
         try {
           if (health().isMuted) {
+            // Without heartbeats, the followers elect another leader.
             Thread.sleep(RETRY_MILLIS);
             continue;
           }
