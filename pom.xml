@@ -18,16 +18,17 @@
 
   <modules>
     <module>proto</module>
-    <module>local-servers/cassandra</module>
-    <module>local-servers</module>
-    <module>test-servers</module>
+    <module>proto/internal</module>
+    <module>testing/servers/cassandra</module>
+    <module>testing/servers</module>
+    <module>broker-model</module>
     <module>broker-storage</module>
     <module>broker-raft</module>
+    <module>broker-engine</module>
     <module>broker-server</module>
-    <module>broker-client</module>
-    <module>broker-bench</module>
+    <module>clients/java</module>
     <module>broker-cli</module>
-    <module>system-tests</module>
+    <module>testing/system</module>
   </modules>
 
   <properties>
@@ -332,13 +333,35 @@
       </dependency>
       <dependency>
         <groupId>org.raftbroker</groupId>
-        <artifactId>local-servers</artifactId>
+        <artifactId>test-servers</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>org.raftbroker</groupId>
-        <artifactId>test-servers</artifactId>
+        <artifactId>raftbroker-proto-internal</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.raftbroker</groupId>
+        <artifactId>broker-model</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.raftbroker</groupId>
+        <artifactId>broker-model</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>org.raftbroker</groupId>
+        <artifactId>broker-engine</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.raftbroker</groupId>
+        <artifactId>broker-engine</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
       </dependency>
       <dependency>
         <groupId>org.raftbroker</groupId>
@@ -358,11 +381,6 @@
       <dependency>
         <groupId>org.raftbroker</groupId>
         <artifactId>broker-client</artifactId>
-        <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.raftbroker</groupId>
-        <artifactId>broker-bench</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -431,7 +449,7 @@
           <configuration>
             <projectType>application</projectType>
             <outputFormat>json</outputFormat>
-            <excludeArtifactId>local-servers,local-servers-cassandra,test-servers</excludeArtifactId>
+            <excludeArtifactId>test-servers-cassandra,test-servers</excludeArtifactId>
           </configuration>
         </plugin>
       </plugins>
@@ -502,7 +520,7 @@
                 <!-- The analysis does not see annotations of types, such as @Nullable. -->
                 <dependency>org.jspecify:jspecify</dependency>
                 <!-- Only the order of the build. -->
-                <dependency>org.raftbroker:local-servers-cassandra</dependency>
+                <dependency>org.raftbroker:test-servers-cassandra</dependency>
               </ignoredUnusedDeclaredDependencies>
               <ignoredNonTestScopedDependencies>
                 <!-- Of brokerctl only tests use them; in their scope, the client that it runs with would be without them. -->

@@ -50,11 +50,19 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>broker-model</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>broker-storage</artifactId>
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
@@ -78,11 +86,6 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>org.raftbroker</groupId>
-      <artifactId>local-servers</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

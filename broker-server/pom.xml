@@ -144,6 +144,14 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>broker-engine</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>broker-model</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>broker-raft</artifactId>
     </dependency>
     <dependency>
@@ -153,6 +161,10 @@
     <dependency>
       <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
@@ -210,9 +222,15 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>broker-engine</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <!-- Only to find free ports. -->
       <groupId>org.raftbroker</groupId>
-      <artifactId>local-servers</artifactId>
+      <artifactId>test-servers</artifactId>
       <scope>test</scope>
       <exclusions>
         <exclusion>

@@ -42,7 +42,15 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>broker-model</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
       <groupId>org.rocksdb</groupId>
@@ -84,7 +92,8 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
-      <artifactId>local-servers</artifactId>
+      <artifactId>broker-model</artifactId>
+      <type>test-jar</type>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -9,19 +9,19 @@ WORKDIR /src
 COPY pom.xml ./
 COPY .mvn/ .mvn/
 COPY proto/ proto/
-COPY local-servers/ local-servers/
-COPY test-servers/ test-servers/
+COPY testing/servers/ testing/servers/
+COPY broker-model/ broker-model/
 COPY broker-storage/ broker-storage/
 COPY broker-raft/ broker-raft/
+COPY broker-engine/ broker-engine/
 COPY broker-server/ broker-server/
-COPY broker-bench/ broker-bench/
-COPY broker-client/ broker-client/
+COPY clients/java/ clients/java/
 COPY broker-cli/ broker-cli/
 COPY bin/ bin/
 COPY docker/assemble docker/
 COPY LICENSE ./
 # Not built here, but Maven reads the POM of every module.
-COPY system-tests/pom.xml system-tests/
+COPY testing/system/pom.xml testing/system/
 # Only a build: ./test runs the tests.
 RUN --mount=type=cache,target=/maven \
     mvn -B -ntp -Dmaven.repo.local=/maven -Dmaven.test.skip=true -pl broker-server,broker-cli -am package

@@ -69,16 +69,16 @@ final class ArchitectureRulesTest {
         "kubernetesMembership",
         "server.membership.kubernetes",
         "org.raftbroker.server.membership.jgroups.JGroupsSource other;");
-    wrong("delivery", "server.delivery", "org.raftbroker.raft.command.Entry entry;");
-    wrong("deliveryKnowsNoTransport", "server.delivery", "io.grpc.Status status;");
-    wrong("wildcard", "server.wildcard", "io.grpc.Status status;");
-    wrong("dispatch", "server.dispatch", "io.grpc.Status status;");
-    wrong("groups", "server.group", "org.raftbroker.storage.ShardReader reader;");
+    wrong("delivery", "engine.subscription", "org.raftbroker.raft.command.Entry entry;");
+    wrong("deliveryKnowsNoTransport", "engine.subscription", "io.grpc.Status status;");
+    wrong("wildcard", "engine.subscription.pattern", "io.grpc.Status status;");
+    wrong("dispatch", "engine.queue.dispatch", "io.grpc.Status status;");
+    wrong("groups", "engine.queue", "org.raftbroker.storage.ShardReader reader;");
     wrong("transport", "server.transport", "org.raftbroker.raft.Shard shard;");
     wrong("peer", "server.peer", "org.raftbroker.server.grpc.RequestObserver observer;");
-    wrong("policy", "server.policy", "org.slf4j.Logger log;");
+    wrong("policy", "engine.policy", "org.slf4j.Logger log;");
     wrong("access", "server.access", "io.grpc.Status status;");
-    wrong("quota", "server.quota", "io.grpc.Status status;");
+    wrong("quota", "engine.quota", "io.grpc.Status status;");
     wrong("grpc", "server.grpc", "org.raftbroker.raft.command.Entry entry;");
     wrong("http", "server.http", "io.grpc.Status status;");
     wrong("console", "server.console", "org.raftbroker.raft.Shard shard;");

@@ -40,7 +40,7 @@ final class ArchitectureTest {
   private static final String MICROMETER = "io.micrometer..";
   private static final String OPEN_TELEMETRY = "io.opentelemetry..";
 
-  // --- broker-storage
+  // --- broker-model and broker-storage
 
   @ArchTest
   static final ArchRule message =
@@ -195,7 +195,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsRatis = onlyIn("raft.ratis", "org.apache.ratis..");
 
-  // --- broker-server
+  // --- broker-engine and broker-server
 
   @ArchTest static final ArchRule membership = mayKnow("server.membership", LOGGING);
 
@@ -228,14 +228,14 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule delivery =
-      mayKnow("server.delivery", ours("raft"), ours("storage"), PROTOBUF, LOGGING);
+      mayKnow("engine.subscription", ours("raft"), ours("storage"), PROTOBUF, LOGGING);
 
   /** The transport is behind {@code Outbound}. */
   @ArchTest
   static final ArchRule deliveryKnowsNoTransport =
       noClasses()
           .that()
-          .resideInAPackage(ours("server.delivery"))
+          .resideInAPackage(ours("engine.subscription"))
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage(GRPC, NETTY, "org.raftbroker.proto..");
@@ -243,8 +243,8 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule wildcard =
       mayKnow(
-          "server.wildcard",
-          ours("server.delivery"),
+          "engine.subscription.pattern",
+          ours("engine.subscription"),
           ours("raft"),
           ours("storage"),
           "org.raftbroker.proto..",
@@ -255,7 +255,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule dispatch =
       mayKnow(
-          "server.dispatch",
+          "engine.queue.dispatch",
           ours("group"),
           ours("raft"),
           ours("raft.command"),
@@ -267,15 +267,12 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule groups =
       mayKnow(
-          "server.group",
-          ours("server.dispatch"),
-          ours("server.peer"),
-          ours("server.transport"),
+          "engine.queue",
+          ours("engine.queue.dispatch"),
           ours("group"),
           ours("raft"),
           ours("raft.command"),
           "org.raftbroker.proto..",
-          NETTY,
           PROTOBUF,
           LOGGING);
 
@@ -295,9 +292,9 @@ final class ArchitectureTest {
       mayKnow(
           "server.peer",
           ours("server.transport"),
-          ours("server.dispatch"),
-          ours("server.wildcard"),
-          ours("server.delivery"),
+          ours("engine.queue.dispatch"),
+          ours("engine.subscription.pattern"),
+          ours("engine.subscription"),
           ours("server.membership"),
           ours("raft"),
           ours("raft.command"),
@@ -324,13 +321,13 @@ final class ArchitectureTest {
           LOGGING);
 
   @ArchTest
-  static final ArchRule policy = mayKnow("server.policy", "org.raftbroker.proto.admin", PROTOBUF);
+  static final ArchRule policy = mayKnow("engine.policy", "org.raftbroker.proto.admin", PROTOBUF);
 
   @ArchTest
   static final ArchRule access =
       mayKnow(
           "server.access",
-          ours("server.policy"),
+          ours("engine.policy"),
           ours("server.cluster"),
           ours("raft.placement"),
           "org.raftbroker.proto.admin",
@@ -343,8 +340,8 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule quota =
       mayKnow(
-          "server.quota",
-          ours("server.policy"),
+          "engine.quota",
+          ours("engine.policy"),
           ours("raft"),
           ours("storage"),
           "org.raftbroker.proto.admin",
@@ -355,18 +352,18 @@ final class ArchitectureTest {
       mayKnow(
           "server.grpc",
           ours("server.access"),
-          ours("server.group"),
-          ours("server.wildcard"),
+          ours("engine.queue"),
+          ours("engine.subscription.pattern"),
           ours("group"),
           "org.raftbroker.proto.peer",
-          ours("server.policy"),
-          ours("server.quota"),
+          ours("engine.policy"),
+          ours("engine.quota"),
           "org.raftbroker.proto.cluster",
           GUAVA,
           "javax.net.ssl..",
           ours("server.cluster"),
           ours("raft.placement"),
-          ours("server.delivery"),
+          ours("engine.subscription"),
           ours("server.peer"),
           ours("server.transport"),
           ours("server.membership"),
@@ -421,7 +418,7 @@ final class ArchitectureTest {
       mayKnow(
           "server.tracing",
           ours("server.grpc"),
-          ours("server.delivery"),
+          ours("engine.subscription"),
           ours("storage"),
           ours("message"),
           ours("config"),
@@ -436,8 +433,8 @@ final class ArchitectureTest {
   static final ArchRule metrics =
       mayKnow(
           "server.metrics",
-          ours("server.delivery"),
-          ours("server.dispatch"),
+          ours("engine.subscription"),
+          ours("engine.queue.dispatch"),
           ours("server.grpc"),
           ours("server.membership"),
           ours("raft"),
@@ -469,7 +466,7 @@ final class ArchitectureTest {
           ours("server.membership.jgroups"),
           ours("server.membership.kubernetes"),
           ours("server.membership.serf"),
-          ours("server.delivery"),
+          ours("engine.subscription"),
           ours("server.peer"),
           ours("server.cluster"),
           ours("server.grpc"),
@@ -501,7 +498,9 @@ final class ArchitectureTest {
               resideInAPackage("org.raftbroker..")
                   .and(
                       JavaClass.Predicates.resideOutsideOfPackages(
-                          "org.raftbroker.proto..", "org.raftbroker.localservers..")))
+                          "org.raftbroker.proto..",
+                          "org.raftbroker.localservers..",
+                          "org.raftbroker.testservers..")))
           .should()
           .resideInAnyPackage(
               Stream.of(
@@ -525,16 +524,16 @@ final class ArchitectureTest {
                       "server.membership.jgroups",
                       "server.membership.kubernetes",
                       "server.membership.serf",
-                      "server.delivery",
-                      "server.wildcard",
-                      "server.dispatch",
-                      "server.group",
+                      "engine.subscription",
+                      "engine.subscription.pattern",
+                      "engine.queue.dispatch",
+                      "engine.queue",
                       "server.transport",
                       "server.peer",
                       "server.cluster",
-                      "server.policy",
+                      "engine.policy",
                       "server.access",
-                      "server.quota",
+                      "engine.quota",
                       "server.grpc",
                       "server.http",
                       "server.console",

@@ -9,9 +9,9 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.server.policy.Principal;
 import org.raftbroker.tls.Holder;
 
 /** Finds out who a caller is. Any thread; nothing blocks. Refusals are {@link BrokerException}s. */

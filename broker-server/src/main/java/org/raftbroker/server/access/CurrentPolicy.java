@@ -2,13 +2,13 @@ package org.raftbroker.server.access;
 
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.policy.Policy;
+import org.raftbroker.engine.policy.PolicyChange;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.server.cluster.MapEditor;
-import org.raftbroker.server.policy.Policy;
-import org.raftbroker.server.policy.PolicyChange;
 
 /** The policy in the newest cluster map that this node knows. Any thread; nothing blocks. */
 public final class CurrentPolicy {

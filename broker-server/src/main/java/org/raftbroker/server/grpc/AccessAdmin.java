@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
+import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.Action;
@@ -19,7 +20,6 @@ import org.raftbroker.proto.admin.CheckAccessResponse;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.access.CurrentPolicy;
 import org.raftbroker.server.peer.PeerConnections;
-import org.raftbroker.server.policy.Principal;
 
 /** Administration of keys, permissions and tenants. Runs on event loops and never blocks. */
 public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {

@@ -10,6 +10,10 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.SubscriptionStatus;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.admin.Action;
@@ -27,13 +31,9 @@ import org.raftbroker.proto.admin.TransferLeadershipResponse;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.server.delivery.Delivery;
-import org.raftbroker.server.delivery.SubscriptionStatus;
-import org.raftbroker.server.group.Groups;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
-import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
 
 /** The administration service. Runs on event loops and never blocks. */

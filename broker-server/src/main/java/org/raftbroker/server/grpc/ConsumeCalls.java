@@ -13,6 +13,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.Relay;
+import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -25,9 +28,6 @@ import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.peer.DispatchedRun;
 import org.raftbroker.server.access.Caller;
-import org.raftbroker.server.group.Groups;
-import org.raftbroker.server.group.Relay;
-import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
 
 /** The calls of workers. Runs on event loops and never blocks. */

@@ -8,6 +8,8 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.engine.queue.GroupDefinition;
+import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
@@ -35,8 +37,6 @@ import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.SubjectId;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.server.access.Caller;
-import org.raftbroker.server.group.GroupDefinition;
-import org.raftbroker.server.group.Groups;
 
 /**
  * Administration of groups and their dead letters. A permission must cover all subjects of a group.

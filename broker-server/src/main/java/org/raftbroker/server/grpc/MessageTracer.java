@@ -2,9 +2,9 @@ package org.raftbroker.server.grpc;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.server.delivery.Outbound;
 import org.raftbroker.storage.Outcome;
 
 /** Traces messages whose headers ask for it. Called on any thread, so it must not block. */

@@ -9,12 +9,12 @@ import java.net.SocketAddress;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
+import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
-import org.raftbroker.server.delivery.Outbound;
 
 /**
  * The client's end of a subscription: a server stream whose frames carry one message or one batch

@@ -7,6 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.pattern.Wildcards;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
@@ -14,10 +17,7 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.server.access.Caller;
-import org.raftbroker.server.delivery.Delivery;
-import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
-import org.raftbroker.server.wildcard.Wildcards;
 
 /** Opens subscriptions and passes the events of their transport to them. */
 record SubscribeHandler(

@@ -11,8 +11,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.proto.peer.GroupState;
-import org.raftbroker.server.dispatch.Dispatchers;
 
 /**
  * The groups in the shards that this node leads, as last counted. The sum over all nodes describes

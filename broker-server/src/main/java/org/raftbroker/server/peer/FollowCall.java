@@ -12,6 +12,9 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.engine.subscription.Subscription;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -19,9 +22,6 @@ import org.raftbroker.proto.peer.FollowRequest;
 import org.raftbroker.proto.peer.FollowResponse;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.server.delivery.Delivery;
-import org.raftbroker.server.delivery.Outbound;
-import org.raftbroker.server.delivery.Subscription;
 
 /**
  * One peer that follows subjects of a shard at this node's replica. Each subject has its own

@@ -7,11 +7,11 @@ import io.netty.util.concurrent.EventExecutor;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.proto.peer.LinkRequest;
 import org.raftbroker.proto.peer.LinkResponse;
-import org.raftbroker.server.dispatch.Dispatchers;
-import org.raftbroker.server.dispatch.Link;
-import org.raftbroker.server.wildcard.Matches;
 
 /** The receiving end of a peer's {@link LinkStream}. Only touched on the event loop. */
 final class LinkCall extends ServerCall.Listener<LinkRequest> {

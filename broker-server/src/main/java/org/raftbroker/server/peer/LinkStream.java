@@ -10,6 +10,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.Dispatcher;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.peer.Attach;
@@ -19,9 +22,6 @@ import org.raftbroker.proto.peer.LinkRequest;
 import org.raftbroker.proto.peer.LinkResponse;
 import org.raftbroker.proto.peer.MatchAnswer;
 import org.raftbroker.proto.peer.MatchQuestion;
-import org.raftbroker.server.dispatch.Dispatcher;
-import org.raftbroker.server.dispatch.Link;
-import org.raftbroker.server.wildcard.Matches;
 
 /**
  * This node's links to one peer, on one stream. When the stream ends, all its links do. Any thread;

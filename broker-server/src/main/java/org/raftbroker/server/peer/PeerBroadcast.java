@@ -2,12 +2,12 @@ package org.raftbroker.server.peer;
 
 import java.time.InstantSource;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.pattern.Wildcards;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
-import org.raftbroker.server.delivery.Delivery;
-import org.raftbroker.server.wildcard.Wildcards;
 
 /**
  * Delivers ephemeral messages to the current subscriptions of all nodes: directly on this node, and

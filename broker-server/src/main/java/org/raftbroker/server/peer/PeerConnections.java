@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
@@ -18,6 +21,8 @@ import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.ClusterGrpc;
 import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.proto.cluster.ReadClockRequest;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.PeerGrpc;
@@ -33,7 +38,7 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
 
 /** This node's connections to the other members. Any thread; nothing blocks. */
-public final class PeerConnections implements Peers {
+public final class PeerConnections implements Peers, RemoteDispatchers {
   /** For questions that a peer answers at once. */
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(1);
 
@@ -96,7 +101,12 @@ public final class PeerConnections implements Peers {
     return connection == null ? new LinkStream(memberId, null).start() : connection.links();
   }
 
-  /** Asks the dispatcher of a member. */
+  @Override
+  public Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
+    return links(memberId).attach(attach, frames);
+  }
+
+  @Override
   public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
     return ask(memberId, PeerGrpc.getAskLeaderMethod(), question, config.readTimeout());
   }

@@ -3,9 +3,9 @@ package org.raftbroker.server.peer;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import org.raftbroker.engine.subscription.Feeds;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicaDirectory;
-import org.raftbroker.server.delivery.Feeds;
 import org.raftbroker.server.transport.EventLoops;
 
 /** Follows subjects at other nodes, with one {@link ShardFeed} for each shard. Any thread. */

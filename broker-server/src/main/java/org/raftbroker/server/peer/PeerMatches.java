@@ -2,10 +2,10 @@ package org.raftbroker.server.peer;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.engine.subscription.pattern.Wildcards;
 import org.raftbroker.proto.peer.MatchAnswer;
 import org.raftbroker.proto.peer.MatchQuestion;
 import org.raftbroker.raft.ReplicaDirectory;
-import org.raftbroker.server.wildcard.Wildcards;
 
 /** Reads patterns at the replicas of other nodes. Any thread; nothing blocks. */
 public record PeerMatches(ReplicaDirectory directory, PeerConnections peers)

@@ -11,6 +11,8 @@ import java.util.Map;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Feeds.Feed;
+import org.raftbroker.engine.subscription.Feeds.Receiver;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.FollowRequest;
@@ -18,8 +20,6 @@ import org.raftbroker.proto.peer.FollowResponse;
 import org.raftbroker.proto.peer.FollowSubject;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.ReplicaDirectory;
-import org.raftbroker.server.delivery.Feeds.Feed;
-import org.raftbroker.server.delivery.Feeds.Receiver;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

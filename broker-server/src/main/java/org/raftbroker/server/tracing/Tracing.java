@@ -22,12 +22,12 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.server.delivery.Outbound;
 import org.raftbroker.server.grpc.MessageTracer;
 import org.raftbroker.storage.Outcome;
 

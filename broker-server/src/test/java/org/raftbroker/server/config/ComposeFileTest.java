@@ -216,7 +216,7 @@ class ComposeFileTest {
         .isEqualTo(
             "docker.io/library/cassandra:"
                 + found(
-                    "local-servers/cassandra/pom.xml",
+                    "testing/servers/cassandra/pom.xml",
                     "<artifactId>cassandra-all</artifactId>\\s*<version>(\\d+\\.\\d+)\\."));
   }
 

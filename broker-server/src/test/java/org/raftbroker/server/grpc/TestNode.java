@@ -14,6 +14,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.raftbroker.config.Address;
+import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.Leaders;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.subscription.Alone;
+import org.raftbroker.engine.subscription.CursorDelivery;
+import org.raftbroker.engine.subscription.DeliveryConfig;
+import org.raftbroker.engine.subscription.pattern.Matches;
+import org.raftbroker.engine.subscription.pattern.Wildcards;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.Activity;
@@ -31,12 +40,6 @@ import org.raftbroker.server.access.Tokens;
 import org.raftbroker.server.cluster.ClusterService;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
-import org.raftbroker.server.delivery.Alone;
-import org.raftbroker.server.delivery.CursorDelivery;
-import org.raftbroker.server.delivery.DeliveryConfig;
-import org.raftbroker.server.dispatch.Dispatchers;
-import org.raftbroker.server.group.Groups;
-import org.raftbroker.server.group.Leaders;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.server.peer.PeerBroadcast;
@@ -45,10 +48,7 @@ import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerMatches;
 import org.raftbroker.server.peer.PeerService;
-import org.raftbroker.server.quota.Quotas;
 import org.raftbroker.server.transport.EventLoops;
-import org.raftbroker.server.wildcard.Matches;
-import org.raftbroker.server.wildcard.Wildcards;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.tls.NodeCredentials;
 
@@ -133,7 +133,8 @@ public final class TestNode implements AutoCloseable {
     var dispatchers = new Dispatchers(List.of(), InstantSource.system());
     var matches = new Matches(List.of());
     var groups =
-        new Groups(new Leaders(id, shards, dispatchers, peers, loops), InstantSource.system());
+        new Groups(
+            new Leaders(id, shards, dispatchers, peers, loops::next), InstantSource.system());
     var wildcards =
         new Wildcards(
             shards,

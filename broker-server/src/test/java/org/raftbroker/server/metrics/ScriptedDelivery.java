@@ -2,15 +2,15 @@ package org.raftbroker.server.metrics;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.Lag;
+import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.engine.subscription.Subscription;
+import org.raftbroker.engine.subscription.SubscriptionStatus;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.server.delivery.Delivery;
-import org.raftbroker.server.delivery.Lag;
-import org.raftbroker.server.delivery.Outbound;
-import org.raftbroker.server.delivery.Start;
-import org.raftbroker.server.delivery.Subscription;
-import org.raftbroker.server.delivery.SubscriptionStatus;
 
 /** A delivery that only returns its numbers. */
 record ScriptedDelivery(int subscriptions, Lag lag) implements Delivery {

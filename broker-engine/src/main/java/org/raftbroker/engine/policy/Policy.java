@@ -1,0 +1,113 @@
+package org.raftbroker.engine.policy;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.AccessPolicy;
+import org.raftbroker.proto.admin.Action;
+import org.raftbroker.proto.admin.ApiKey;
+import org.raftbroker.proto.admin.Permission;
+import org.raftbroker.proto.admin.Tenant;
+
+/**
+ * The cluster's keys, permissions and tenants, indexed for the checks of each message. Immutable.
+ */
+public final class Policy {
+  private final AccessPolicy stored;
+  private final Map<ByteString, Principal> principalByKeyHash = new HashMap<>();
+  private final Map<String, List<Grant>> grantsByName = new HashMap<>();
+  private final NavigableMap<String, Tenant> tenantByPrefix = new TreeMap<>();
+
+  private record Grant(Action action, SubjectPattern subjects) {}
+
+  public Policy(AccessPolicy stored) {
+    this.stored = stored;
+    for (ApiKey key : stored.getKeysList()) {
+      long expires = key.getExpiresAtMillis() == 0 ? Long.MAX_VALUE : key.getExpiresAtMillis();
+      principalByKeyHash.put(
+          key.getSha256(),
+          new Principal(List.of(Principal.KEY + key.getName()), expires, key.getSha256(), false));
+    }
+    for (Permission permission : stored.getPermissionsList()) {
+      List<Grant> grants =
+          grantsByName.computeIfAbsent(permission.getPrincipal(), name -> new ArrayList<>());
+      SubjectPattern subjects = SubjectPattern.accepted(permission.getSubjects());
+      permission.getActionsList().forEach(action -> grants.add(new Grant(action, subjects)));
+    }
+    for (Tenant tenant : stored.getTenantsList()) {
+      prefixes(tenant).forEach(prefix -> tenantByPrefix.put(prefix, tenant));
+    }
+  }
+
+  /** Decodes the policy of a cluster map. */
+  public static AccessPolicy decode(ByteString bytes) {
+    try {
+      return AccessPolicy.parseFrom(bytes);
+    } catch (InvalidProtocolBufferException e) {
+      throw new IllegalStateException("the access policy cannot be decoded", e);
+    }
+  }
+
+  /** Returns the texts with which a tenant's subjects begin. */
+  public static List<String> prefixes(Tenant tenant) {
+    return tenant.getSubjectsList().stream()
+        .map(pattern -> SubjectPattern.accepted(pattern).prefix())
+        .toList();
+  }
+
+  public AccessPolicy stored() {
+    return stored;
+  }
+
+  /** Returns the owner of an API key, even of an expired one; null if it is unknown or revoked. */
+  public @Nullable Principal ownerOf(ByteString keyHash) {
+    return principalByKeyHash.get(keyHash);
+  }
+
+  /** Returns whether a single permission allows the action on all of the subjects. */
+  public boolean allows(Principal who, Action action, SubjectPattern subjects) {
+    if (who.isUnrestricted()) {
+      return true;
+    }
+    for (String name : who.names()) {
+      for (Grant grant : grantsByName.getOrDefault(name, List.of())) {
+        boolean fits =
+            grant.action == action
+                || (action == Action.MONITOR && grant.action == Action.ADMINISTER);
+        if (fits && grant.subjects.covers(subjects)) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Returns the subjects on which a principal has any permission. It may list and describe them.
+   */
+  public List<SubjectPattern> visibleTo(Principal who) {
+    return who.isUnrestricted()
+        ? List.of(SubjectPattern.ALL)
+        : who.names().stream()
+            .flatMap(name -> grantsByName.getOrDefault(name, List.of()).stream())
+            .map(Grant::subjects)
+            .toList();
+  }
+
+  /** Returns the tenant of a subject; null if it has none. */
+  public @Nullable Tenant tenantOf(Subject subject) {
+    // No prefix begins with another, so only the nearest one can match.
+    Map.Entry<String, Tenant> nearest = tenantByPrefix.floorEntry(subject.name());
+    return nearest != null && subject.name().startsWith(nearest.getKey())
+        ? nearest.getValue()
+        : null;
+  }
+}

@@ -1,0 +1,119 @@
+package org.raftbroker.engine.queue;
+
+import com.google.protobuf.UnknownFieldSet;
+import java.time.Duration;
+import java.util.regex.Pattern;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+
+/**
+ * The defaults and limits of a group. Each method throws {@link Reason#GROUP_INVALID} for what a
+ * client got wrong.
+ */
+public final class GroupDefinition {
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
+  private static final int MAX_PATTERNS = 16;
+  private static final long DAY_MILLIS = Duration.ofDays(1).toMillis();
+
+  private static final GroupSettings DEFAULT =
+      GroupSettings.newBuilder()
+          .setUnordered(false)
+          .setRun(1)
+          .setLeaseMillis(30_000)
+          .setMaxAttempts(10)
+          .setRetryMinMillis(1_000)
+          .setRetryMaxMillis(600_000)
+          .setStopWhenParked(false)
+          .setFairTokens(0)
+          .setPaused(false)
+          .build();
+
+  private GroupDefinition() {}
+
+  public static String name(String name) {
+    if (!NAME.matcher(name).matches()) {
+      throw invalid(
+          "the group's name is "
+              + Subject.shown(name)
+              + "; use 1 to 64 letters, digits, '.', '_' and '-'");
+    }
+    return name;
+  }
+
+  /** Returns the settings of a new group, with all fields set. */
+  public static GroupSettings created(GroupSettings given) {
+    within("the number of subjects", given.getSubjectsCount(), 1, MAX_PATTERNS);
+    given.getSubjectsList().forEach(SubjectPattern::of);
+    GroupSettings.Builder defaults = DEFAULT.toBuilder();
+    // A default gives way to the other end of the backoff.
+    defaults.setRetryMaxMillis(Math.max(DEFAULT.getRetryMaxMillis(), given.getRetryMinMillis()));
+    if (given.hasRetryMaxMillis()) {
+      defaults.setRetryMinMillis(
+          Math.max(1, Math.min(DEFAULT.getRetryMinMillis(), given.getRetryMaxMillis())));
+    }
+    return checked(defaults.mergeFrom(given));
+  }
+
+  static GroupSettings updated(GroupSettings before, GroupSettings given) {
+    if (given.equals(GroupSettings.getDefaultInstance())) {
+      throw invalid("settings is empty; set at least one of its fields");
+    }
+    GroupSettings after =
+        checked(before.toBuilder().mergeFrom(given.toBuilder().clearSubjects().build()));
+    boolean hasOtherSubjects =
+        given.getSubjectsCount() > 0 && !given.getSubjectsList().equals(before.getSubjectsList());
+    if (hasOtherSubjects
+        || after.getUnordered() != before.getUnordered()
+        || after.getFairTokens() != before.getFairTokens()) {
+      throw invalid("subjects, unordered and fair_tokens cannot be changed; create another group");
+    }
+    return after;
+  }
+
+  private static GroupSettings checked(GroupSettings.Builder settings) {
+    within("run", settings.getRun(), 1, 1_000);
+    within("lease_millis", settings.getLeaseMillis(), 100, DAY_MILLIS);
+    within("max_attempts", settings.getMaxAttempts(), 1, 1_000_000);
+    within("retry_min_millis", settings.getRetryMinMillis(), 1, DAY_MILLIS);
+    within(
+        "retry_max_millis", settings.getRetryMaxMillis(), settings.getRetryMinMillis(), DAY_MILLIS);
+    within("fair_tokens", settings.getFairTokens(), 0, 16);
+    if (settings.getUnordered() && settings.getStopWhenParked()) {
+      throw invalid(
+          "an unordered group cannot stop when parked, because later messages have already overtaken; choose one");
+    }
+    // Replicas refuse fields that they do not know.
+    return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
+  }
+
+  /** Returns {@link Group#startMillis}; the log replaces a later time than its own by its own. */
+  static long startMillis(GroupStart start, long nowMillis) {
+    return switch (start.getStartCase()) {
+      case EARLIEST, START_NOT_SET -> 0;
+      case NOW -> start.getNow() ? Long.MAX_VALUE : 0;
+      case TIME_MILLIS -> {
+        if (start.getTimeMillis() < 0 || start.getTimeMillis() > nowMillis) {
+          throw invalid(
+              "time_millis is %s; give a time in the past, from 0 to %s, or start now"
+                  .formatted(start.getTimeMillis(), nowMillis));
+        }
+        yield start.getTimeMillis();
+      }
+    };
+  }
+
+  private static void within(String what, long value, long min, long max) {
+    if (value < min || value > max) {
+      throw invalid("%s is %s; give %s to %s".formatted(what, value, min, max));
+    }
+  }
+
+  private static BrokerException invalid(String message) {
+    return new BrokerException(Reason.GROUP_INVALID, message);
+  }
+}

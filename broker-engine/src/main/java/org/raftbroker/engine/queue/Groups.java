@@ -1,0 +1,394 @@
+package org.raftbroker.engine.queue;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import com.google.protobuf.ByteString;
+import java.time.InstantSource;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.raftbroker.engine.queue.dispatch.Refusals;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.SettleRequest;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.GroupDescription;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.proto.admin.SubjectId;
+import org.raftbroker.proto.peer.DeadLettersQuestion;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupCount;
+import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupState;
+import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.raft.command.CommandCodec;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The cluster's groups. A change goes to shard 0 first, and is then copied to the others. If a node
+ * dies in between, the leader of each shard repairs its copy. Any thread; nothing blocks. Futures
+ * fail with a {@link BrokerException}.
+ */
+public record Groups(Leaders leaders, InstantSource clock) {
+  private static final Logger log = LoggerFactory.getLogger(Groups.class);
+
+  /** The shard that says which groups exist. */
+  static final int SHARD = 0;
+
+  private static final int MAX_ATTEMPTS = 20;
+  private static final int REPAIR_PAGE = 1_000;
+  private static final long REPAIR_SECONDS = 5;
+
+  /** Returns a group as shard 0 has it; fails with {@link Reason#GROUP_NOT_FOUND}. */
+  public CompletableFuture<Group> get(String name) {
+    return find(SHARD, GroupDefinition.name(name))
+        .thenApply(found -> found.orElseThrow(() -> Refusals.groupNotFound(name)));
+  }
+
+  private CompletableFuture<Optional<Group>> find(int shard, String name) {
+    return leaders
+        .ask(shard, GroupQuestion.newBuilder().setGroup(name).setDescribe(false))
+        .thenApply(answer -> groupsIn(answer).findFirst());
+  }
+
+  /** Creates a group with checked settings, unless it exists with the same. */
+  public CompletableFuture<Void> create(String name, GroupSettings settings, GroupStart start) {
+    long id = newIdentity();
+    Group created =
+        new Group(
+            name,
+            settings,
+            id,
+            id,
+            id,
+            clock.millis(),
+            GroupDefinition.startMillis(start, clock.millis()),
+            0);
+    return change(
+        name,
+        MAX_ATTEMPTS,
+        found -> {
+          // A program that starts again must not fail because an operator has paused its group.
+          if (found.isPresent()
+              && !found.get().settings().toBuilder()
+                  .setPaused(settings.getPaused())
+                  .build()
+                  .equals(settings)) {
+            throw new BrokerException(
+                Reason.GROUP_EXISTS,
+                "group \"%s\" exists with other settings; update it, or choose another name"
+                    .formatted(name));
+          }
+          return Optional.of(found.orElse(created));
+        });
+  }
+
+  public CompletableFuture<Void> update(Group group, GroupSettings given) {
+    return change(
+        group,
+        before ->
+            Optional.of(
+                before.withSettings(
+                    GroupDefinition.updated(before.settings(), given), newIdentity())));
+  }
+
+  public CompletableFuture<Void> seek(Group group, GroupStart start) {
+    long startMillis = GroupDefinition.startMillis(start, clock.millis());
+    return change(group, before -> Optional.of(before.soughtTo(startMillis, newIdentity())));
+  }
+
+  public CompletableFuture<Void> delete(Group group) {
+    return change(group, before -> Optional.empty());
+  }
+
+  /** Changes the very group for which the caller has checked its permission. */
+  private CompletableFuture<Void> change(Group group, Function<Group, Optional<Group>> change) {
+    return change(
+        group.name(),
+        MAX_ATTEMPTS,
+        found ->
+            change.apply(
+                found
+                    .filter(now -> now.id() == group.id())
+                    .orElseThrow(() -> Refusals.groupNotFound(group.name()))));
+  }
+
+  private CompletableFuture<Void> change(
+      String name, int attempts, UnaryOperator<Optional<Group>> change) {
+    return find(SHARD, name)
+        .thenCompose(before -> replace(SHARD, name, before, change.apply(before)))
+        .thenCompose(
+            done ->
+                done ? copyToAll(name) : again(attempts, () -> change(name, attempts - 1, change)));
+  }
+
+  private CompletableFuture<Void> copyToAll(String name) {
+    return CompletableFuture.allOf(
+        IntStream.range(1, leaders.count())
+            .mapToObj(shard -> copy(shard, name, MAX_ATTEMPTS))
+            .toArray(CompletableFuture[]::new));
+  }
+
+  /** Reads the copy before the original, so that it never replaces a newer one. */
+  private CompletableFuture<Void> copy(int shard, String name, int attempts) {
+    return find(shard, name)
+        .thenCompose(
+            copy -> find(SHARD, name).thenCompose(original -> replace(shard, name, copy, original)))
+        .thenCompose(
+            done ->
+                done
+                    ? completedFuture(null)
+                    : again(attempts, () -> copy(shard, name, attempts - 1)));
+  }
+
+  /** Returns false if another change came first. */
+  private CompletableFuture<Boolean> replace(
+      int shard, String name, Optional<Group> before, Optional<Group> after) {
+    long revision = Group.revisionOf(before.orElse(null));
+    if (revision == Group.revisionOf(after.orElse(null))) {
+      return completedFuture(true);
+    }
+    return leaders
+        .ask(
+            shard,
+            GroupQuestion.newBuilder()
+                .setReplace(
+                    CommandCodec.toProto(new ReplaceGroup(name, revision, after.orElse(null)))))
+        .thenApply(answer -> answer.getNumber() != 0);
+  }
+
+  private static CompletableFuture<Void> again(
+      int attempts, Supplier<CompletableFuture<Void>> attempt) {
+    return attempts > 1
+        ? attempt.get()
+        : failedFuture(
+            new BrokerException(
+                Reason.NO_QUORUM, "other changes of the group came first each time; retry later"));
+  }
+
+  private static long newIdentity() {
+    return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  }
+
+  /**
+   * Begins to compare the copies in the shards that this node leads with the originals, until its
+   * event loops end.
+   */
+  public void startRepairs() {
+    for (int shard = 1; shard < leaders.count(); shard++) {
+      repairLater(shard, "");
+    }
+  }
+
+  private void repairLater(int shard, String afterName) {
+    var unused =
+        leaders
+            .loops()
+            .get()
+            .schedule(
+                () -> {
+                  boolean leads = leaders.selfId().equals(leaders.shards().get(shard).leaderId());
+                  var unusedToo =
+                      (leads ? repair(shard, afterName) : completedFuture(""))
+                          .whenComplete(
+                              (lastName, failure) -> {
+                                if (failure != null) {
+                                  log.atDebug()
+                                      .setCause(failure)
+                                      .addKeyValue("shard", shard)
+                                      .log("cannot compare the groups with shard 0; retrying");
+                                }
+                                repairLater(shard, failure == null ? lastName : afterName);
+                              });
+                },
+                REPAIR_SECONDS,
+                TimeUnit.SECONDS);
+  }
+
+  /** Repairs one page, and returns the name after which the next one begins. */
+  private CompletableFuture<String> repair(int shard, String afterName) {
+    return page(shard, afterName, REPAIR_PAGE)
+        .thenCombine(
+            page(SHARD, afterName, REPAIR_PAGE),
+            (copies, originals) ->
+                Stream.of(copies, originals).map(answer -> groupsIn(answer).toList()).toList())
+        .thenCompose(
+            pages -> {
+              Optional<String> end =
+                  pages.stream()
+                      .filter(page -> page.size() == REPAIR_PAGE)
+                      .map(page -> page.get(REPAIR_PAGE - 1).name())
+                      .min(Comparator.naturalOrder());
+              Map<Long, List<Group>> byRevision =
+                  pages.stream()
+                      .flatMap(List::stream)
+                      .filter(group -> end.isEmpty() || group.name().compareTo(end.get()) <= 0)
+                      .collect(Collectors.groupingBy(Group::revision));
+              CompletableFuture<Void> all = completedFuture(null);
+              for (List<Group> same : byRevision.values()) {
+                all =
+                    same.size() == 2
+                        ? all
+                        : all.thenCompose(done -> copy(shard, same.get(0).name(), MAX_ATTEMPTS));
+              }
+              return all.thenApply(done -> end.orElse(""));
+            });
+  }
+
+  private CompletableFuture<GroupAnswer> page(int shard, String afterName, int limit) {
+    return leaders.ask(shard, GroupQuestion.newBuilder().setGroup(afterName).setGroups(limit));
+  }
+
+  private static Stream<Group> groupsIn(GroupAnswer answer) {
+    return answer.getGroupsList().stream().map(state -> Group.of(state.getGroup()));
+  }
+
+  /** Describes a group; with {@code count}, after counting its backlog. */
+  public CompletableFuture<GroupDescription> describe(String name, boolean count) {
+    return askAll(() -> GroupQuestion.newBuilder().setGroup(name).setDescribe(count))
+        .thenApply(
+            answers ->
+                descriptions(answers).stream()
+                    .findFirst()
+                    .orElseThrow(() -> Refusals.groupNotFound(name)));
+  }
+
+  /** Describes groups by name, with their last counts. */
+  public CompletableFuture<List<GroupDescription>> list(String afterName, int limit) {
+    return askAll(() -> GroupQuestion.newBuilder().setGroup(afterName).setGroups(limit))
+        .thenApply(Groups::descriptions);
+  }
+
+  private static List<GroupDescription> descriptions(List<GroupAnswer> answers) {
+    Map<Long, List<GroupState>> partsById =
+        answers.stream()
+            .flatMap(answer -> answer.getGroupsList().stream())
+            .collect(Collectors.groupingBy(state -> state.getGroup().getId()));
+    return groupsIn(answers.get(SHARD))
+        .map(group -> description(group, Objects.requireNonNull(partsById.get(group.id()))))
+        .toList();
+  }
+
+  private static GroupDescription description(Group group, List<GroupState> parts) {
+    GroupDescription.Builder sum =
+        GroupDescription.newBuilder()
+            .setName(group.name())
+            .setSettings(group.settings())
+            .setCreatedAtMillis(group.createdAtMillis())
+            .setCountedAtMillis(Long.MAX_VALUE);
+    for (GroupState part : parts) {
+      GroupCount count = part.getCount();
+      if (count.getOldestAgeMillis() > sum.getOldestAgeMillis()) {
+        sum.setOldestAgeMillis(count.getOldestAgeMillis())
+            .setOldestSubject(count.getOldestSubject());
+      }
+      sum.setBacklog(sum.getBacklog() + count.getBacklog())
+          .setStoppedSubjects(sum.getStoppedSubjects() + count.getStoppedSubjects())
+          .setCountedAtMillis(Math.min(sum.getCountedAtMillis(), count.getCountedAtMillis()))
+          .setInFlight(sum.getInFlight() + part.getInFlight())
+          .setParked(sum.getParked() + part.getGroup().getParked())
+          .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));
+    }
+    return sum.build();
+  }
+
+  /** Settles valid settlements, and returns their verdicts in the same order. */
+  public CompletableFuture<List<Verdict>> settle(Group group, List<Settlement> settlements) {
+    Map<Integer, List<Settlement>> byShard =
+        settlements.stream().collect(Collectors.groupingBy(this::shardOf));
+    Map<Integer, CompletableFuture<Iterator<Verdict>>> verdicts = new HashMap<>();
+    byShard.forEach(
+        (shard, own) ->
+            verdicts.put(
+                shard,
+                leaders
+                    .ask(
+                        shard,
+                        about(group).setSettle(SettleRequest.newBuilder().addAllSettlements(own)))
+                    .thenApply(answer -> answer.getVerdictsList().iterator())));
+    return CompletableFuture.allOf(verdicts.values().toArray(CompletableFuture[]::new))
+        .thenApply(
+            done ->
+                settlements.stream()
+                    .map(one -> Objects.requireNonNull(verdicts.get(shardOf(one))).join().next())
+                    .toList());
+  }
+
+  private int shardOf(Settlement settlement) {
+    return leaders.shardOf(settlement.getLease().getSubject());
+  }
+
+  /**
+   * Applies a step of an administrator to one of the group's subjects, and returns what the log
+   * returns.
+   */
+  public CompletableFuture<Long> apply(Group group, Step step) {
+    return leaders
+        .ask(
+            leaders.shardOf(step.subject().name()),
+            about(group).setStep(CommandCodec.toProto(step)))
+        .thenApply(GroupAnswer::getNumber);
+  }
+
+  /** Returns dead letters without their content, by the UTF-8 bytes of their subjects and by id. */
+  public CompletableFuture<List<DeadLetter>> deadLetters(Group group, SubjectId after, int limit) {
+    return askAll(
+            () ->
+                about(group)
+                    .setDeadLetters(
+                        DeadLettersQuestion.newBuilder().setAfter(after).setLimit(limit)))
+        .thenApply(
+            answers ->
+                answers.stream()
+                    .flatMap(answer -> answer.getDeadLettersList().stream())
+                    .sorted(
+                        Comparator.comparing(
+                                DeadLetter::getSubjectBytes,
+                                ByteString.unsignedLexicographicalComparator())
+                            .thenComparingLong(DeadLetter::getId))
+                    .limit(limit)
+                    .toList());
+  }
+
+  public CompletableFuture<Optional<DeadLetter>> deadLetter(Group group, Subject subject, long id) {
+    return leaders
+        .ask(
+            leaders.shardOf(subject.name()),
+            about(group).setDeadLetter(SubjectId.newBuilder().setSubject(subject.name()).setId(id)))
+        .thenApply(answer -> answer.getDeadLettersList().stream().findFirst());
+  }
+
+  private static GroupQuestion.Builder about(Group group) {
+    return GroupQuestion.newBuilder().setGroup(group.name()).setGroupId(group.id());
+  }
+
+  private CompletableFuture<List<GroupAnswer>> askAll(Supplier<GroupQuestion.Builder> question) {
+    List<CompletableFuture<GroupAnswer>> answers =
+        IntStream.range(0, leaders.count())
+            .mapToObj(shard -> leaders.ask(shard, question.get()))
+            .toList();
+    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
+        .thenApply(done -> answers.stream().map(CompletableFuture::join).toList());
+  }
+}

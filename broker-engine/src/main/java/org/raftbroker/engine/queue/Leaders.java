@@ -1,0 +1,122 @@
+package org.raftbroker.engine.queue;
+
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.queue.dispatch.Refusals;
+import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
+
+/**
+ * Reaches the dispatcher of each shard's leader, in this node or in another. Any thread; nothing
+ * blocks.
+ */
+public record Leaders(
+    String selfId,
+    Shards shards,
+    Dispatchers own,
+    RemoteDispatchers peers,
+    Supplier<ScheduledExecutorService> loops) {
+  /** Longer than an election takes. */
+  static final Duration PATIENCE = Duration.ofSeconds(5);
+
+  static final long RETRY_MILLIS = 50;
+
+  int count() {
+    return shards.all().size();
+  }
+
+  int shardOf(String subject) {
+    return count() == 1 ? 0 : shards.of(Subject.accepted(subject)).number();
+  }
+
+  /** Returns the member that leads a shard; null while unknown. */
+  @Nullable String of(int shard) {
+    Shard wanted = shards.get(shard);
+    // Without a replica, only the status starts a search.
+    return wanted.servesHere() || wanted.leaderId() != null
+        ? wanted.leaderId()
+        : wanted.status().leaderId();
+  }
+
+  /** Records that a member may not lead a shard any more. */
+  void doubt(int shard, String memberId) {
+    shards.get(shard).doubtLeader(memberId);
+  }
+
+  Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
+    return memberId.equals(selfId)
+        ? own.get(attach.getShard()).attach(attach, frames)
+        : peers.attach(memberId, attach, frames);
+  }
+
+  /**
+   * Asks the leader of a shard, and asks again during an election. So a question may take effect
+   * twice. Fails with a {@link BrokerException}.
+   */
+  CompletableFuture<GroupAnswer> ask(int shard, GroupQuestion.Builder question) {
+    CompletableFuture<GroupAnswer> answer = new CompletableFuture<>();
+    ask(question.setShard(shard).build(), System.nanoTime() + PATIENCE.toNanos(), answer);
+    return answer;
+  }
+
+  private void ask(
+      GroupQuestion question, long deadlineNanos, CompletableFuture<GroupAnswer> answer) {
+    String leader = of(question.getShard());
+    var unused =
+        askOnce(leader, question)
+            .whenComplete(
+                (found, failure) -> {
+                  if (failure == null && !found.hasRefusal()) {
+                    answer.complete(found);
+                    return;
+                  }
+                  BrokerException refusal =
+                      failure == null
+                          ? BrokerException.of(found.getRefusal())
+                          : BrokerException.of(failure, Reason.NO_QUORUM);
+                  if (refusal.reason() != Reason.NO_QUORUM
+                      || System.nanoTime() - deadlineNanos > 0) {
+                    answer.completeExceptionally(refusal);
+                    return;
+                  }
+                  if (leader != null) {
+                    doubt(question.getShard(), leader);
+                  }
+                  var unusedToo =
+                      loops
+                          .get()
+                          .schedule(
+                              () -> ask(question, deadlineNanos, answer),
+                              RETRY_MILLIS,
+                              TimeUnit.MILLISECONDS);
+                });
+  }
+
+  private CompletableFuture<GroupAnswer> askOnce(@Nullable String leader, GroupQuestion question) {
+    if (leader == null) {
+      return failedFuture(
+          Refusals.noLeader(
+              question.getShard(), "too few of its replicas are up or reachable from this node"));
+    }
+    return leader.equals(selfId)
+        ? own.get(question.getShard()).ask(question)
+        : peers.askLeader(leader, question);
+  }
+}

@@ -1,0 +1,223 @@
+package org.raftbroker.engine.queue;
+
+import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.Refusals;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.GroupStatus;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.peer.DispatchRequest;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.DispatchedRun;
+import org.raftbroker.proto.peer.Verdict;
+
+/**
+ * One worker's stream, at the node that the worker is connected to. It keeps a {@link ShardLink} to
+ * the leader of each shard, so that the worker sees neither shards nor elections.
+ *
+ * <p>With several shards, slots stay here until a leader reports work. They are then lent in turn,
+ * and come back with the end of their run. So an idle shard never holds a slot, and a busy one
+ * cannot keep it.
+ *
+ * <p>Only touched on the call's event loop.
+ */
+public final class Relay {
+  /** The worker's end. Called on its event loop. */
+  public interface Client {
+    /** Returns whether its connection has accepted what was sent. */
+    boolean isReady();
+
+    /** Sends runs, each in the wire form of {@code Run}, and then the rest. */
+    void send(List<DispatchedRun> runs, List<Result> results, ConsumeResponse rest);
+
+    /** Ends the call; with null, because the worker has left. */
+    void end(@Nullable BrokerException reason);
+  }
+
+  /** What became of a settlement. */
+  public record Result(Lease lease, Verdict verdict) {}
+
+  private static final long TICK_MILLIS = 250;
+
+  /** The contract promises a status every 2 s. */
+  private static final int TICKS_PER_STATUS = 4;
+
+  /** Beyond this heap of settlements, the worker's requests wait in its connection. */
+  private static final int MAX_UNANSWERED_BYTES = 4 << 20;
+
+  final Leaders leaders;
+  final ScheduledExecutorService loop;
+  final Worker worker;
+  final long groupId;
+
+  private final Client client;
+  private final List<ShardLink> links;
+  private @Nullable Future<?> timer;
+  private int ticks;
+  private int nextLender;
+  private boolean greeted;
+  private boolean draining;
+  private boolean leaving;
+  private boolean closed;
+
+  /**
+   * Starts nothing yet.
+   *
+   * @param worker valid, with a name, a session and its concurrency
+   */
+  public Relay(
+      Leaders leaders, ScheduledExecutorService loop, Worker worker, long groupId, Client client) {
+    this.leaders = leaders;
+    this.loop = loop;
+    this.worker = worker.toBuilder().clearHeld().build();
+    this.groupId = groupId;
+    this.client = client;
+    this.links =
+        IntStream.range(0, leaders.count()).mapToObj(shard -> new ShardLink(this, shard)).toList();
+    worker
+        .getHeldList()
+        .forEach(lease -> links.get(leaders.shardOf(lease.getSubject())).hold(lease));
+  }
+
+  public void start() {
+    timer =
+        loop.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    links.forEach(ShardLink::connect);
+  }
+
+  public void settle(List<Settlement> settlements) {
+    settlements.stream()
+        .collect(
+            Collectors.groupingBy(
+                settlement -> leaders.shardOf(settlement.getLease().getSubject())))
+        .forEach((shard, own) -> links.get(shard).settle(own));
+  }
+
+  /** Returns whether to read the worker's next request. */
+  public boolean acceptsMore() {
+    return client.isReady()
+        && links.stream().mapToInt(ShardLink::unansweredBytes).sum() < MAX_UNANSWERED_BYTES;
+  }
+
+  public void drain() {
+    if (!draining) {
+      draining = true;
+      links.forEach(link -> link.send(farewell()));
+    }
+  }
+
+  /** Releases what the worker holds, and ends the call when all its settlements are answered. */
+  public void leave() {
+    draining = true;
+    leaving = true;
+    links.forEach(link -> link.send(farewell()));
+  }
+
+  /** Returns what each new link must repeat. */
+  DispatchRequest farewell() {
+    return DispatchRequest.newBuilder().setDrain(draining).setLeave(leaving).build();
+  }
+
+  /** Continues, because the worker's connection has accepted what was sent. */
+  public void onReady() {
+    links.forEach(ShardLink::confirmRead);
+  }
+
+  /** Ends the links. The worker keeps its leases. */
+  public void close() {
+    closed = true;
+    if (timer != null) {
+      timer.cancel(false);
+    }
+    links.forEach(ShardLink::disconnect);
+  }
+
+  boolean isClosed() {
+    return closed;
+  }
+
+  void end(@Nullable BrokerException reason) {
+    if (!closed) {
+      close();
+      client.end(reason);
+    }
+  }
+
+  /** Passes on a leader's frame, after its link has recorded it. */
+  void received(ShardLink link, DispatchResponse frame, List<Result> results) {
+    if (!greeted || frame.getRunsCount() > 0 || frame.getLostCount() > 0 || !results.isEmpty()) {
+      ConsumeResponse.Builder rest = ConsumeResponse.newBuilder().addAllLost(frame.getLostList());
+      client.send(
+          frame.getRunsList(), results, greeted ? rest.build() : rest.setStatus(status()).build());
+      greeted = true;
+    }
+    if (closed) {
+      return;
+    }
+    if (client.isReady()) {
+      link.confirmRead();
+    }
+    lend(frame.getHasWork() ? link : null);
+    if (links.stream().allMatch(ShardLink::hasLeft)) {
+      end(null);
+    }
+  }
+
+  /**
+   * Lends all free slots to the next shard that has work, so that their runs share frames.
+   *
+   * @param asking gets an answer even if no slot is free, so that it asks another worker
+   */
+  void lend(@Nullable ShardLink asking) {
+    if (links.size() == 1) {
+      return;
+    }
+    int free =
+        draining ? 0 : worker.getConcurrency() - links.stream().mapToInt(ShardLink::slots).sum();
+    int first = nextLender;
+    for (int i = 0; i < links.size(); i++) {
+      ShardLink link = links.get((first + i) % links.size());
+      if (link.hasWork() && free > 0) {
+        link.lend(free);
+        free = 0;
+        nextLender = (first + i + 1) % links.size();
+      } else if (link == asking) {
+        link.lend(0);
+      }
+    }
+  }
+
+  private void tick() {
+    links.forEach(ShardLink::check);
+    if (links.stream().allMatch(ShardLink::isCutOff)) {
+      end(Refusals.noLeader(0, "this node reaches none; continue at another node"));
+    } else if (greeted && ++ticks % TICKS_PER_STATUS == 0 && client.isReady()) {
+      client.send(List.of(), List.of(), ConsumeResponse.newBuilder().setStatus(status()).build());
+    }
+  }
+
+  private GroupStatus status() {
+    boolean busy =
+        draining || links.stream().mapToInt(ShardLink::runs).sum() >= worker.getConcurrency();
+    GroupStatus.Builder sum =
+        GroupStatus.newBuilder()
+            .setIdleBecause(busy ? GroupStatus.Idle.WORKER_BUSY : GroupStatus.Idle.NOTHING_NEW);
+    for (ShardLink link : links) {
+      GroupStatus part = link.status();
+      sum.setIdleBecauseValue(Math.max(sum.getIdleBecauseValue(), part.getIdleBecauseValue()))
+          .setBacklog(sum.getBacklog() + part.getBacklog())
+          .setOldestAgeMillis(Math.max(sum.getOldestAgeMillis(), part.getOldestAgeMillis()))
+          .setInFlight(sum.getInFlight() + part.getInFlight())
+          .setParked(sum.getParked() + part.getParked());
+    }
+    return sum.build();
+  }
+}

@@ -1,0 +1,258 @@
+package org.raftbroker.engine.queue;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.GroupStatus;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchRequest;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.DispatchedRun;
+import org.raftbroker.proto.peer.Verdict;
+
+/**
+ * What a worker has to do with one shard: its runs, and its settlements without a result. After an
+ * election, it states the runs to the new leader and repeats the settlements. Only touched on the
+ * relay's event loop.
+ */
+final class ShardLink {
+  /** A leader sends a status each second. */
+  private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+  /** With the longest subjects and reasons, they still fit into a frame. */
+  private static final int MAX_FRAME_SETTLEMENTS = 2_000;
+
+  /** Heap of a settlement and its lease, without their texts. */
+  private static final int SETTLEMENT_BYTES = 200;
+
+  private final Relay relay;
+  private final int shard;
+  private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
+  private final Deque<Settlement> unanswered = new ArrayDeque<>();
+
+  // By token: the extensions that a leader has accepted, and that no settlement has followed.
+  private final Map<Long, Extension> extensions = new HashMap<>();
+
+  private record Extension(Settlement settlement, long acceptedNanos) {}
+
+  // Null between two attempts.
+  private @Nullable Link link;
+  private String leader = "";
+  private int attempt;
+  private long connectedNanos;
+  private long heardNanos = System.nanoTime();
+  private GroupStatus status =
+      GroupStatus.newBuilder().setIdleBecause(GroupStatus.Idle.SEARCHING).build();
+  private int unansweredTextBytes;
+  private long unconfirmedBytes;
+  private int lent;
+  private boolean hasWork;
+  private boolean hasLeft;
+
+  ShardLink(Relay relay, int shard) {
+    this.relay = relay;
+    this.shard = shard;
+  }
+
+  void hold(Lease lease) {
+    leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
+  }
+
+  void connect() {
+    String member = relay.leaders.of(shard);
+    if (relay.isClosed() || link != null || member == null) {
+      return; // the next check tries again
+    }
+    int thisAttempt = ++attempt;
+    leader = member;
+    connectedNanos = System.nanoTime();
+    Worker.Builder worker = relay.worker.toBuilder();
+    leasesByToken.values().removeIf(List::isEmpty);
+    leasesByToken.values().forEach(worker::addAllHeld);
+    link =
+        relay.leaders.attach(
+            member,
+            Attach.newBuilder()
+                .setShard(shard)
+                .setGroupId(relay.groupId)
+                .setWorker(worker)
+                .setAttempt(attempt)
+                .setBorrows(relay.leaders.count() > 1)
+                .build(),
+            frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
+    repeatExtensions();
+    sendInFrames(List.copyOf(unanswered));
+    send(relay.farewell());
+  }
+
+  /** Asks for the rest of each extension again, because only the leader's memory had it. */
+  private void repeatExtensions() {
+    for (Extension extension : extensions.values()) {
+      long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
+      long leftMillis = extension.settlement.getMillis() - usedMillis;
+      if (leftMillis > 0) {
+        unanswered.addFirst(extension.settlement.toBuilder().setMillis(leftMillis).build());
+        unansweredTextBytes += textBytes(extension.settlement);
+      }
+    }
+    extensions.clear();
+  }
+
+  void disconnect() {
+    if (link != null) {
+      link.close();
+    }
+    link = null;
+    attempt++;
+    unconfirmedBytes = 0;
+    lent = 0;
+    hasWork = false;
+  }
+
+  /** Leaves a leader that is replaced or silent, and connects to the current one. */
+  void check() {
+    long nowNanos = System.nanoTime();
+    String member = relay.leaders.of(shard);
+    boolean isSilent =
+        nowNanos - heardNanos > SILENCE_NANOS && nowNanos - connectedNanos > SILENCE_NANOS;
+    if (link != null && !hasLeft && (isSilent || (member != null && !member.equals(leader)))) {
+      giveUp();
+    }
+    connect();
+  }
+
+  private void giveUp() {
+    disconnect();
+    relay.leaders.doubt(shard, leader);
+    relay.lend(null);
+  }
+
+  private void receive(int ofAttempt, DispatchResponse frame) {
+    if (ofAttempt != attempt || hasLeft) {
+      return;
+    }
+    if (frame.hasRefusal()) {
+      refused(BrokerException.of(frame.getRefusal()));
+      return;
+    }
+    heardNanos = System.nanoTime();
+    for (DispatchedRun run : frame.getRunsList()) {
+      run.getMessagesList().forEach(message -> hold(message.getLease()));
+      unconfirmedBytes += run.getSerializedSize();
+    }
+    // A lost run keeps its slot, but must not be stated to the next leader.
+    frame.getLostList().forEach(token -> leasesByToken.replace(token, List.of()));
+    frame.getEndedList().forEach(leasesByToken::remove);
+    lent = Math.max(0, lent - frame.getRunsCount() - frame.getReturned());
+    hasWork = frame.getHasWork() || (hasWork && frame.getReturned() == 0);
+    hasLeft = frame.getLeft();
+    status = frame.hasStatus() ? frame.getStatus() : status;
+    List<Relay.Result> results = new ArrayList<>(frame.getVerdictsCount());
+    for (Verdict verdict : frame.getVerdictsList()) {
+      Settlement answered = unanswered.remove();
+      unansweredTextBytes -= textBytes(answered);
+      if (answered.getAction() != Settlement.Action.EXTEND) {
+        results.add(new Relay.Result(answered.getLease(), verdict));
+        extensions.remove(answered.getLease().getToken());
+      } else if (verdict == Verdict.SETTLED) {
+        extensions.put(answered.getLease().getToken(), new Extension(answered, heardNanos));
+      }
+    }
+    extensions.keySet().retainAll(leasesByToken.keySet());
+    relay.received(this, frame, results);
+  }
+
+  private void refused(BrokerException refusal) {
+    // Another shard may not have its copy of the group yet.
+    if (refusal.reason() == Reason.WORKER_REPLACED
+        || (refusal.reason() == Reason.GROUP_NOT_FOUND && shard == Groups.SHARD)) {
+      relay.end(refusal);
+    } else {
+      giveUp();
+    }
+  }
+
+  void settle(List<Settlement> settlements) {
+    unanswered.addAll(settlements);
+    settlements.forEach(settlement -> unansweredTextBytes += textBytes(settlement));
+    sendInFrames(settlements);
+  }
+
+  private void sendInFrames(List<Settlement> settlements) {
+    for (int from = 0; from < settlements.size(); from += MAX_FRAME_SETTLEMENTS) {
+      send(
+          DispatchRequest.newBuilder()
+              .addAllSettlements(
+                  settlements.subList(
+                      from, Math.min(settlements.size(), from + MAX_FRAME_SETTLEMENTS)))
+              .build());
+    }
+  }
+
+  void lend(int slots) {
+    lent += slots;
+    send(DispatchRequest.newBuilder().setLent(slots).build());
+  }
+
+  void confirmRead() {
+    if (unconfirmedBytes >= Link.CONFIRMED_BYTES) {
+      send(DispatchRequest.newBuilder().setReadBytes(unconfirmedBytes).build());
+      unconfirmedBytes = 0;
+    }
+  }
+
+  void send(DispatchRequest request) {
+    if (link != null) {
+      link.send(request);
+    }
+  }
+
+  int runs() {
+    return leasesByToken.size();
+  }
+
+  /** Returns how much of the worker's concurrency this shard has. */
+  int slots() {
+    return runs() + lent;
+  }
+
+  /** Returns the heap of the settlements without a result. */
+  int unansweredBytes() {
+    return SETTLEMENT_BYTES * unanswered.size() + unansweredTextBytes;
+  }
+
+  private static int textBytes(Settlement settlement) {
+    return Character.BYTES
+        * (settlement.getReason().length() + settlement.getLease().getSubject().length());
+  }
+
+  boolean hasWork() {
+    return hasWork;
+  }
+
+  boolean hasLeft() {
+    return hasLeft;
+  }
+
+  /** Returns whether no leader has answered for longer than an election takes. */
+  boolean isCutOff() {
+    return System.nanoTime() - heardNanos > Leaders.PATIENCE.toNanos();
+  }
+
+  GroupStatus status() {
+    boolean isHeard = link != null && System.nanoTime() - heardNanos < SILENCE_NANOS;
+    return isHeard ? status : status.toBuilder().setIdleBecause(GroupStatus.Idle.NO_QUORUM).build();
+  }
+}

@@ -1,0 +1,31 @@
+package org.raftbroker.engine.queue.dispatch;
+
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.message.Subject;
+
+/**
+ * A subject with one run at a time. The next one begins only after the settlements of the last are
+ * committed: otherwise, a new leader could deliver a message after its successor.
+ */
+final class OrderedLane extends Lane {
+  private Next delayed = new Next(0, 0);
+
+  OrderedLane(Subject subject, Cursor cursor) {
+    super(subject, cursor);
+  }
+
+  @Override
+  @Nullable Next next(long nowMillis) {
+    long id = cursor.firstId();
+    if (!taken.isEmpty() || cursor.isStopped() || id > head) {
+      return null;
+    }
+    return new Next(id, Math.max(dueMillis(id), delayed.id() == id ? delayed.dueMillis() : 0));
+  }
+
+  @Override
+  void delay(long id, long dueMillis) {
+    delayed = new Next(id, dueMillis);
+  }
+}

@@ -1,0 +1,114 @@
+package org.raftbroker.engine.queue.dispatch;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongConsumer;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
+
+/**
+ * Collects the steps of one group, and proposes them to the log together and in order. Only touched
+ * on the dispatcher's thread.
+ */
+final class Proposer {
+  /** Half of a default log entry. A dead letter with a larger body travels alone. */
+  private static final int MAX_COMMAND_BYTES = 512 * 1024;
+
+  /** Beyond this, nothing is dispatched: skips and quick workers would outrun the log. */
+  private static final long MAX_UNCOMMITTED_BYTES = 4 << 20;
+
+  /** With fewer messages in flight, waiting would cost more time than it saves. */
+  private static final int BUSY_MESSAGES = 100;
+
+  private static final long LINGER_MILLIS = 5;
+
+  private final Reign reign;
+  private final Group group;
+
+  private List<Step> steps = new ArrayList<>();
+  private List<LongConsumer> callbacks = new ArrayList<>();
+  private int bytes;
+  private long uncommittedBytes;
+  private boolean isUrgent;
+  private boolean hasTimer;
+
+  Proposer(Reign reign, Group group) {
+    this.reign = reign;
+    this.group = group;
+  }
+
+  /**
+   * Adds a step. {@code committed} receives what {@link AdvanceGroup} returns for it, unless the
+   * reign ends first.
+   */
+  void add(Step step, LongConsumer committed) {
+    int weight = step.weight();
+    if (bytes + weight > MAX_COMMAND_BYTES) {
+      flush();
+    }
+    steps.add(step);
+    callbacks.add(committed);
+    bytes += weight;
+    uncommittedBytes += weight;
+  }
+
+  /** Makes the next {@link #flushIfDue} propose the steps. */
+  void hurry() {
+    isUrgent = true;
+  }
+
+  /**
+   * Proposes the steps, unless they should wait for more: a log entry costs far more than a step.
+   * They wait while workers have more other lanes to turn to than a commit could free, and briefly
+   * for the settlements of a busy group.
+   *
+   * @param ready lanes that wait for a worker
+   * @param inFlight messages that workers hold
+   */
+  void flushIfDue(int ready, int inFlight) {
+    int count = steps.size();
+    if (isUrgent || count >= ready + (inFlight >= BUSY_MESSAGES ? inFlight : 0)) {
+      flush();
+    } else if (count > 0 && count >= ready && !hasTimer) {
+      hasTimer = true;
+      List<Step> waiting = steps;
+      reign.later(
+          LINGER_MILLIS,
+          () -> {
+            if (steps == waiting) {
+              flush();
+            }
+          });
+    }
+  }
+
+  void flush() {
+    isUrgent = false;
+    hasTimer = false;
+    if (steps.isEmpty()) {
+      return;
+    }
+    List<LongConsumer> waiting = callbacks;
+    int proposedBytes = bytes;
+    reign.propose(
+        new AdvanceGroup(group.name(), group.epoch(), steps),
+        outcome -> {
+          uncommittedBytes -= proposedBytes;
+          for (int i = 0; i < waiting.size(); i++) {
+            waiting.get(i).accept(outcome.id(i));
+          }
+        });
+    steps = new ArrayList<>();
+    callbacks = new ArrayList<>();
+    bytes = 0;
+  }
+
+  boolean isFull() {
+    return uncommittedBytes >= MAX_UNCOMMITTED_BYTES;
+  }
+
+  boolean isIdle() {
+    return uncommittedBytes == 0;
+  }
+}

@@ -1,0 +1,24 @@
+package org.raftbroker.engine.queue.dispatch;
+
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+
+/** Refusals that concern groups. */
+public final class Refusals {
+  private Refusals() {}
+
+  public static BrokerException groupNotFound(String name) {
+    return new BrokerException(
+        Reason.GROUP_NOT_FOUND,
+        "group %s does not exist; create it with \"brokerctl groups create\""
+            .formatted(Subject.shown(name)));
+  }
+
+  /** Returns why a shard cannot serve groups now. */
+  public static BrokerException noLeader(int shard, String why) {
+    return new BrokerException(
+        Reason.NO_QUORUM,
+        "no leader of shard " + shard + " serves groups: " + why + "; retry later");
+  }
+}

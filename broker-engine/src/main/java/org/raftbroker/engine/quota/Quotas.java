@@ -1,0 +1,128 @@
+package org.raftbroker.engine.quota;
+
+import com.google.protobuf.MessageLite;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.raftbroker.engine.policy.Policy;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.Tenant;
+import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+
+/**
+ * Applies the quotas of tenants at this node. Any thread; only {@link #count} blocks. Refusals are
+ * {@link Reason#QUOTA_EXCEEDED}. Subjects without a tenant have no limits.
+ */
+public final class Quotas {
+  private static final int PAGE = 1_000;
+
+  private final Supplier<Policy> policy;
+  private final LongSupplier nanos;
+  private final Map<String, Usage> usageByTenant = new ConcurrentHashMap<>();
+
+  public Quotas(Supplier<Policy> policy, LongSupplier nanos) {
+    this.policy = policy;
+    this.nanos = nanos;
+  }
+
+  /** Requires that the subject's tenant may send now, but counts nothing. */
+  public void requireRate(Subject subject) {
+    Tenant tenant = policy.get().tenantOf(subject);
+    if (tenant != null) {
+      usage(tenant).requireRate(tenant);
+    }
+  }
+
+  /** Counts a request that stores nothing, after {@link #requireRate}. */
+  public void send(Subject subject, MessageLite request) {
+    Tenant tenant = policy.get().tenantOf(subject);
+    if (tenant != null) {
+      usage(tenant).useRate(request.getSerializedSize());
+    }
+  }
+
+  /**
+   * Requires room for a request that may create its subject, and counts it, after {@link
+   * #requireRate}.
+   */
+  public void store(Subject subject, MessageLite request) {
+    Tenant tenant = policy.get().tenantOf(subject);
+    if (tenant != null) {
+      Usage usage = usage(tenant);
+      usage.store(tenant, subject, request.getSerializedSize());
+      usage.useRate(request.getSerializedSize());
+    }
+  }
+
+  /**
+   * Admits a subscription or a worker; a pattern counts for the tenant that has all its subjects.
+   * The result must be run once when it ends.
+   */
+  public Runnable subscribe(SubjectPattern subjects) {
+    Tenant tenant = policy.get().tenantOf(Subject.accepted(subjects.prefix()));
+    if (tenant == null) {
+      return () -> {};
+    }
+    Usage usage = usage(tenant);
+    usage.subscribe(tenant);
+    return usage::unsubscribe;
+  }
+
+  private Usage usage(Tenant tenant) {
+    return usageByTenant.computeIfAbsent(tenant.getName(), name -> new Usage(nanos));
+  }
+
+  /**
+   * Counts the subjects and bytes of the tenants that have a quota for them; fails if a shard does
+   * not answer.
+   */
+  public void count(Shards shards) throws InterruptedException, ExecutionException {
+    List<Tenant> tenants = policy.get().stored().getTenantsList();
+    usageByTenant
+        .keySet()
+        .retainAll(tenants.stream().map(Tenant::getName).collect(Collectors.toSet()));
+    for (Tenant tenant : tenants) {
+      Set<Subject> subjects = new HashSet<>();
+      long bytes = 0;
+      if (tenant.getMaxStoredBytes() > 0 || tenant.getMaxSubjects() > 0) {
+        for (Shard shard : shards.all()) {
+          for (String prefix : Policy.prefixes(tenant)) {
+            bytes +=
+                count(shard, prefix, tenant.getMaxSubjects() > 0 ? subjects::add : subject -> {});
+          }
+        }
+      }
+      usage(tenant).counted(subjects, bytes);
+    }
+  }
+
+  /** Passes on the subjects that begin with a prefix, and returns their bytes. */
+  private static long count(Shard shard, String prefix, Consumer<Subject> existing)
+      throws InterruptedException, ExecutionException {
+    long bytes = 0;
+    String after = "";
+    List<KnownSubject> page;
+    do {
+      page = shard.subjects(prefix, after, PAGE).get();
+      for (KnownSubject known : page) {
+        after = known.subject().name();
+        bytes += known.state().stored().bytes();
+        if (!known.state().isDeleted()) {
+          existing.accept(known.subject());
+        }
+      }
+    } while (page.size() == PAGE);
+    return bytes;
+  }
+}

@@ -1,0 +1,27 @@
+package org.raftbroker.engine.quota;
+
+/**
+ * A token bucket that holds one second of a rate. It may go into debt, so that a request larger
+ * than the bucket passes, too. Not thread-safe.
+ */
+final class Rate {
+  private double used;
+  private long lastNanos;
+
+  Rate(long nowNanos) {
+    this.lastNanos = nowNanos;
+  }
+
+  /** Returns how long until more is allowed; 0 if it is now. A rate of 0 means no limit. */
+  long waitMillis(long perSecond, long nowNanos) {
+    used = perSecond == 0 ? 0 : Math.max(0, used - (nowNanos - lastNanos) / 1e9 * perSecond);
+    lastNanos = nowNanos;
+    return perSecond == 0 || used < perSecond
+        ? 0
+        : 1 + (long) ((used - perSecond) * 1000 / perSecond);
+  }
+
+  void use(long amount) {
+    used += (double) amount;
+  }
+}

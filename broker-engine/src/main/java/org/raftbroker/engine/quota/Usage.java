@@ -1,0 +1,108 @@
+package org.raftbroker.engine.quota;
+
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.Tenant;
+
+/**
+ * What one tenant uses: its rates and subscriptions at this node, its bytes and subjects in the
+ * cluster. Any thread.
+ */
+final class Usage {
+  /** With shorter pauses, the retries of a tenant at its limit would slow down the others. */
+  private static final long MIN_RETRY_MILLIS = 250;
+
+  /** For quotas that only the tenant itself can free. */
+  private static final long FULL_RETRY_MILLIS = 5_000;
+
+  private final LongSupplier nanos;
+  private final Rate messages;
+  private final Rate bytes;
+  private int subscriptions;
+  private long storedBytes;
+  private Set<Subject> subjects = new HashSet<>();
+
+  // Admitted since the last count, so the next count may miss them.
+  private final Set<Subject> newSubjects = new HashSet<>();
+
+  Usage(LongSupplier nanos) {
+    this.nanos = nanos;
+    this.messages = new Rate(nanos.getAsLong());
+    this.bytes = new Rate(nanos.getAsLong());
+  }
+
+  synchronized void requireRate(Tenant tenant) {
+    requireRate(tenant, messages, tenant.getMessagesPerSecond(), "messages a second");
+    requireRate(tenant, bytes, tenant.getBytesPerSecond(), "bytes a second");
+  }
+
+  private void requireRate(Tenant tenant, Rate rate, long quota, String unit) {
+    long wait = rate.waitMillis(quota, nanos.getAsLong());
+    if (wait > 0) {
+      throw exceeded(tenant, quota, unit, "send less", Math.max(wait, MIN_RETRY_MILLIS));
+    }
+  }
+
+  synchronized void useRate(int size) {
+    messages.use(1);
+    bytes.use(size);
+  }
+
+  synchronized void store(Tenant tenant, Subject subject, int size) {
+    if (tenant.getMaxStoredBytes() > 0 && storedBytes >= tenant.getMaxStoredBytes()) {
+      throw exceeded(
+          tenant, tenant.getMaxStoredBytes(), "stored bytes", "purge messages", FULL_RETRY_MILLIS);
+    }
+    if (tenant.getMaxSubjects() > 0 && !subjects.contains(subject)) {
+      if (subjects.size() >= tenant.getMaxSubjects()) {
+        throw exceeded(
+            tenant, tenant.getMaxSubjects(), "subjects", "delete one", FULL_RETRY_MILLIS);
+      }
+      subjects.add(subject);
+      newSubjects.add(subject);
+    }
+    storedBytes += size;
+  }
+
+  /** Replaces the estimate with what the shards have. Keeps the set. */
+  synchronized void counted(Set<Subject> existing, long existingBytes) {
+    existing.addAll(newSubjects);
+    newSubjects.clear();
+    subjects = existing;
+    storedBytes = existingBytes;
+  }
+
+  synchronized void subscribe(Tenant tenant) {
+    if (tenant.getMaxSubscriptions() > 0 && subscriptions >= tenant.getMaxSubscriptions()) {
+      throw exceeded(
+          tenant, tenant.getMaxSubscriptions(), "subscriptions", "end one", FULL_RETRY_MILLIS);
+    }
+    subscriptions++;
+  }
+
+  synchronized void unsubscribe() {
+    subscriptions--;
+  }
+
+  private static BrokerException exceeded(
+      Tenant tenant, long quota, String unit, String fix, long retryMillis) {
+    return new BrokerException(
+        Reason.QUOTA_EXCEEDED,
+        "tenant "
+            + tenant.getName()
+            + " has reached its quota of "
+            + quota
+            + " "
+            + unit
+            + "; "
+            + fix
+            + ", or raise it with \"brokerctl tenants set\"",
+        Map.of(
+            "tenant", tenant.getName(), BrokerException.RETRY_MILLIS, Long.toString(retryMillis)));
+  }
+}

@@ -1,0 +1,373 @@
+package org.raftbroker.engine.subscription;
+
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.PriorityQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
+
+/**
+ * Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow
+ * reader uses no more memory than a fast one. Subscriptions near the head share a tail of encoded
+ * messages. Those further behind read the store, with the same code that resumes from an id.
+ *
+ * <p>Call {@link #start()} to send progress, and {@link #endAll} before {@link #close()}.
+ */
+public final class CursorDelivery implements Delivery, AutoCloseable {
+  private static final long SOURCE_PERIOD_MILLIS = 1_000;
+
+  private final Shards shards;
+  private final TailMemory tails;
+  private final SubscribedSubjects subjects;
+  private final ReadThreads reads;
+  private final DeliveryContext context;
+  private final Duration progressInterval;
+  private final ScheduledExecutorService timer;
+
+  // Set once, before endAll ends the existing subscriptions.
+  private volatile @Nullable BrokerException ended;
+
+  /** Starts no threads yet. The clock decides which messages have expired. */
+  public CursorDelivery(
+      Shards shards,
+      Feeds feeds,
+      DeliveryConfig config,
+      InstantSource clock,
+      DeliveryObserver observer) {
+    this.shards = shards;
+    this.tails = new TailMemory(config.tailBytes(), config.subjectTailBytes());
+    this.subjects = new SubscribedSubjects(shards, tails, feeds);
+    this.reads = new ReadThreads(config.readThreads());
+    this.context = new DeliveryContext(reads, config.readBytes(), clock, observer);
+    this.progressInterval = config.progressInterval();
+    this.timer = new ScheduledThreadPoolExecutor(1, task -> new Thread(task, "delivery-timer"));
+  }
+
+  /** Starts to send progress frames and to check the source of each subject. */
+  public void start() {
+    // The client expects a frame in every interval; a fifth of it is reserved for the way there.
+    every(progressInterval.toMillis() * 4 / 5, this::checkSubscriptions);
+    every(SOURCE_PERIOD_MILLIS, this::checkSources);
+  }
+
+  private void every(long periodMillis, Runnable check) {
+    AtomicBoolean atIt = new AtomicBoolean();
+    var unused =
+        timer.scheduleAtFixedRate(
+            () -> soon(atIt, check), periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+  }
+
+  @Override
+  public void close() {
+    timer.shutdownNow();
+    reads.close();
+  }
+
+  @Override
+  public CompletableFuture<Subscription> subscribe(
+      Subject subject, Start start, boolean progress, Outbound outbound) {
+    // First of all, so that the tail receives everything applied from now on.
+    SubscribedSubject subscribed = subjects.join(subject);
+    Subscription.For whom =
+        progress ? Subscription.For.CLIENT_WITH_PROGRESS : Subscription.For.CLIENT;
+    return subscribe(subscribed, start, whom, outbound);
+  }
+
+  @Override
+  public CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound) {
+    SubscribedSubject subscribed = subjects.join(subject);
+    if (!subscribed.shard.servesHere()) {
+      subjects.leave(subscribed);
+      return CompletableFuture.failedFuture(nothingToFollow(subscribed.shard));
+    }
+    return subscribe(subscribed, new Start.FromId(fromId), Subscription.For.NODE, outbound);
+  }
+
+  private CompletableFuture<Subscription> subscribe(
+      SubscribedSubject subscribed, Start start, Subscription.For whom, Outbound outbound) {
+    var inPlace = new CompletableFuture<Subscription>();
+    Consumer<BrokerException> refuse =
+        refusal -> {
+          subjects.leave(subscribed);
+          inPlace.completeExceptionally(refusal);
+        };
+    var unused =
+        subscribed
+            .firstId(start)
+            .whenComplete(
+                (firstId, failure) -> {
+                  try {
+                    outbound
+                        .executor()
+                        .execute(
+                            failure != null
+                                ? () -> refuse.accept(subscribed.refusal(failure))
+                                : () -> begin(subscribed, start, firstId, whom, outbound, inPlace));
+                  } catch (RejectedExecutionException e) {
+                    refuse.accept(
+                        new BrokerException(
+                            Reason.SHUTTING_DOWN, "the connection's event loop has ended"));
+                  }
+                });
+    return inPlace;
+  }
+
+  /** Runs on the outbound's executor. */
+  private void begin(
+      SubscribedSubject subscribed,
+      Start start,
+      long firstId,
+      Subscription.For whom,
+      Outbound outbound,
+      CompletableFuture<Subscription> inPlace) {
+    // The subject's head is known now. Follow it before the subscription starts, or the
+    // subscription could miss messages after the head.
+    subscribed.followElsewhere();
+    // The first id is not enough for a time that has not come yet.
+    long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
+    var subscription = new Subscription(subscribed, firstId, fromMillis, whom, outbound, context);
+    subscribed.add(subscription, outbound.executor());
+    // Read after the subscription was added: either endAll sees it there, or this sees the end.
+    BrokerException refusal = ended;
+    if (refusal != null) {
+      subscription.cancel();
+      inPlace.completeExceptionally(refusal);
+    } else if (inPlace.complete(subscription)) {
+      // A separate task, so that callbacks waiting for the future run first.
+      outbound.executor().execute(subscription::drain);
+    } else {
+      subscription.cancel(); // the caller has cancelled the future
+    }
+  }
+
+  @Override
+  public void onApplied(int shard, List<StoredMessage> messages) {
+    if (subjects.all().isEmpty()) {
+      return;
+    }
+    List<SubscribedSubject> touched = new ArrayList<>();
+    int end;
+    for (int from = 0; from < messages.size(); from = end) {
+      Subject subject = messages.get(from).subject();
+      end = from + 1;
+      while (end < messages.size() && messages.get(end).subject().equals(subject)) {
+        end++;
+      }
+      SubscribedSubject subscribed = subjects.get(subject);
+      if (subscribed != null && subscribed.append(messages.subList(from, end))) {
+        touched.add(subscribed);
+      }
+    }
+    for (SubscribedSubject subscribed : touched) {
+      subscribed.wake();
+    }
+  }
+
+  @Override
+  public void onSkippedAhead(int shard) {
+    ofShard(shard).forEach(subscribed -> subscribed.tail.reset());
+    // The heads have moved without new messages, so they must be read from the store.
+    unlessClosed(
+        () ->
+            ofShard(shard)
+                .forEach(subscribed -> readHeadThen(subscribed, LoopSubscriptions::wake)));
+  }
+
+  @Override
+  public void onReplicaChanged(int shard) {
+    unlessClosed(() -> ofShard(shard).forEach(CursorDelivery::feed));
+  }
+
+  private Stream<SubscribedSubject> ofShard(int shard) {
+    return subjects.all().stream().filter(subscribed -> subscribed.shard.number() == shard);
+  }
+
+  /** Runs a task on a reading thread. */
+  private void unlessClosed(Runnable task) {
+    try {
+      reads.execute(task);
+    } catch (RejectedExecutionException e) {
+      return; // closed: no subscriptions are left
+    }
+  }
+
+  @Override
+  public int broadcast(Subject subject, byte[] frame) {
+    SubscribedSubject subscribed = subjects.get(subject);
+    if (subscribed == null) {
+      return 0;
+    }
+    int reached = 0;
+    for (LoopSubscriptions loop : subscribed.loops()) {
+      reached += loop.broadcast(frame);
+    }
+    return reached;
+  }
+
+  /** Returns the subscriptions of clients, without those of other nodes. */
+  private Stream<Subscription> ofClients() {
+    return subjects.all().stream()
+        .flatMap(SubscribedSubject::subscriptions)
+        .filter(subscription -> !subscription.isOfANode());
+  }
+
+  @Override
+  public int subscriptions() {
+    return (int) ofClients().count();
+  }
+
+  @Override
+  public Lag lag() {
+    LongSummaryStatistics lags = ofClients().mapToLong(Subscription::lag).summaryStatistics();
+    return new Lag(Math.max(0, lags.getMax()), lags.getSum());
+  }
+
+  @Override
+  public List<SubscriptionStatus> furthestBehind(int limit) {
+    // Ordered by rising lag, so that the subscription with the smallest lag is removed first.
+    var furthest = new PriorityQueue<>(Comparator.comparingLong(SubscriptionStatus::lag));
+    ofClients()
+        .forEach(
+            subscription -> {
+              furthest.add(subscription.status());
+              if (furthest.size() > limit) {
+                furthest.remove();
+              }
+            });
+    return furthest.stream()
+        .sorted(Comparator.comparingLong(SubscriptionStatus::lag).reversed())
+        .toList();
+  }
+
+  @Override
+  public void endAll(BrokerException reason) {
+    ended = reason;
+    subjects.all().forEach(subscribed -> subscribed.endAll(reason));
+  }
+
+  int subscribedSubjects() {
+    return subjects.all().size();
+  }
+
+  /** Returns how many bytes of messages the tails of all subjects hold. */
+  long tailBytes() {
+    return tails.bytes();
+  }
+
+  /** Returns how many runs of messages are in memory between the store and a transport. */
+  int runsInMemory() {
+    return reads.runsInMemory();
+  }
+
+  /** Runs a check on a reading thread, unless the previous run of the same check is still busy. */
+  private void soon(AtomicBoolean atIt, Runnable check) {
+    if (atIt.compareAndSet(false, true)) {
+      reads.execute(
+          () -> {
+            try {
+              check.run();
+            } finally {
+              atIt.set(false);
+            }
+          });
+    }
+  }
+
+  private void checkSubscriptions() {
+    for (Shard shard : shards.all()) {
+      if (!shard.servesElsewhere()) {
+        String problem = shard.status().problem();
+        if (problem != null) {
+          endAllOf(shard, problem);
+        }
+      }
+    }
+    for (SubscribedSubject subscribed : subjects.all()) {
+      if (subscribed.wantsProgress()) {
+        readHeadThen(subscribed, LoopSubscriptions::progress);
+      }
+    }
+  }
+
+  /** Ends the subscriptions of a shard that no replica serves: waiting would be useless. */
+  private void endAllOf(Shard shard, String problem) {
+    var reason =
+        new BrokerException(
+            Reason.SHARD_STOPPED,
+            String.format(
+                "shard %s is out of service on this node (%s); resume at another node after the"
+                    + " last id received",
+                shard.number(), problem));
+    ofShard(shard.number()).forEach(subscribed -> subscribed.endAll(reason));
+  }
+
+  /**
+   * Checks whether each subject's messages come from the right node, and whether the nodes that
+   * follow it here know its head. {@link #onReplicaChanged} reports when a replica starts or stops
+   * serving, but a subscription that starts at the same moment could miss that.
+   */
+  private void checkSources() {
+    for (SubscribedSubject subscribed : subjects.all()) {
+      feed(subscribed);
+      if (subscribed.isFollowed()) {
+        long before = subscribed.head();
+        readHeadThen(
+            subscribed,
+            loop -> {
+              if (subscribed.head() > before) {
+                loop.tellNodes();
+              }
+            });
+      }
+    }
+  }
+
+  private static void feed(SubscribedSubject subscribed) {
+    try {
+      if (!subscribed.shard.servesHere()) {
+        subscribed.endFollowed(nothingToFollow(subscribed.shard));
+      }
+      subscribed.feed();
+    } catch (RuntimeException e) {
+      subscribed.endAll(subscribed.refusal(e));
+    }
+  }
+
+  private static BrokerException nothingToFollow(Shard shard) {
+    return new BrokerException(
+        Reason.SHARD_STOPPED,
+        "this node has no serving replica of shard "
+            + shard.number()
+            + "; follow another node from the next id");
+  }
+
+  private static void readHeadThen(
+      SubscribedSubject subscribed, Consumer<LoopSubscriptions> action) {
+    try {
+      subscribed.readHead();
+    } catch (RuntimeException e) {
+      if (!subscribed.shard.servesElsewhere()) {
+        subscribed.endAll(subscribed.refusal(e));
+      }
+      return; // another node will be followed
+    }
+    subscribed.loops().forEach(action);
+  }
+}

@@ -1,0 +1,43 @@
+package org.raftbroker.engine.subscription;
+
+import java.time.Duration;
+import org.raftbroker.config.ConfigSection;
+
+/**
+ * The memory and threads that delivery may use on a node. The YAML section {@code delivery} sets
+ * {@code tailBytes}.
+ *
+ * @param tailBytes memory for the newest messages of all subjects with subscriptions; 256 KiB to 16
+ *     GiB, default 32 MiB. Subscriptions that keep up read from it instead of the store. The oldest
+ *     messages are dropped first
+ * @param subjectTailBytes most of this memory for one subject: a quarter, so that one busy subject
+ *     cannot use all of it
+ * @param readBytes most bytes of one read of the store for a subscription that is behind; 256 KiB.
+ *     A single message may be larger. Larger reads catch up faster. All subscriptions together have
+ *     at most {@value ReadThreads#RUNS_A_THREAD} times {@code readThreads} such reads in memory
+ * @param readThreads threads that read the store for subscriptions; half of the processors, from 2
+ *     to 8. More would hold more messages in memory
+ * @param progressInterval longest time between two progress frames of a subscription that has
+ *     received everything; 10 s, as the contract promises
+ */
+public record DeliveryConfig(
+    long tailBytes,
+    long subjectTailBytes,
+    int readBytes,
+    int readThreads,
+    Duration progressInterval) {
+  public static final DeliveryConfig DEFAULT =
+      new DeliveryConfig(
+          32L * ConfigSection.MIB,
+          8L * ConfigSection.MIB,
+          256 * ConfigSection.KIB,
+          Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8)),
+          Duration.ofSeconds(10));
+
+  public static DeliveryConfig read(ConfigSection yaml) {
+    long tailBytes =
+        yaml.bytes("tailBytes", DEFAULT.tailBytes, 256 * ConfigSection.KIB, 16 * ConfigSection.GIB);
+    return new DeliveryConfig(
+        tailBytes, tailBytes / 4, DEFAULT.readBytes, DEFAULT.readThreads, DEFAULT.progressInterval);
+  }
+}

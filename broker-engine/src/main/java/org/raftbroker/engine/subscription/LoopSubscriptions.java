@@ -1,0 +1,111 @@
+package org.raftbroker.engine.subscription;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import org.raftbroker.message.BrokerException;
+
+/**
+ * The subscriptions of one subject on one event loop. They are woken together, because a hand-off
+ * to another thread costs more than sending a message: a hundred subscriptions need one hand-off,
+ * and none if one is already pending. Any thread, unless stated otherwise.
+ */
+final class LoopSubscriptions {
+  /** Most bytes of broadcasts that may wait for the loop; beyond, its clients miss them. */
+  private static final long MAX_WAITING_BROADCAST_BYTES = 4 << 20;
+
+  private final Executor loop;
+  private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
+  private final Runnable drainAll = this::drainAll;
+  private final AtomicBoolean drainScheduled = new AtomicBoolean();
+  private final AtomicLong waitingBroadcastBytes = new AtomicLong();
+
+  LoopSubscriptions(Executor loop) {
+    this.loop = loop;
+  }
+
+  /** Returns the live set, to which subscriptions are added and from which they are removed. */
+  Set<Subscription> all() {
+    return subscriptions;
+  }
+
+  void wake() {
+    if (!drainScheduled.get() && drainScheduled.compareAndSet(false, true)) {
+      onLoop(drainAll);
+    }
+  }
+
+  private void drainAll() {
+    // Reset before the check: a message that arrives after the check then schedules another task.
+    drainScheduled.set(false);
+    for (Subscription subscription : subscriptions) {
+      subscription.drain();
+    }
+  }
+
+  /** Sends progress to the clients that asked for it. */
+  void progress() {
+    onLoop(() -> progress(false));
+  }
+
+  /** Sends the head to the nodes that follow. Needed when the head moves without a new message. */
+  void tellNodes() {
+    onLoop(() -> progress(true));
+  }
+
+  private void progress(boolean nodes) {
+    for (Subscription subscription : subscriptions) {
+      if (subscription.isOfANode() == nodes) {
+        subscription.progress();
+      }
+    }
+  }
+
+  /** Hands a frame to the subscriptions that were ready at the last check; returns their number. */
+  int broadcast(byte[] frame) {
+    int ready = 0;
+    for (Subscription subscription : subscriptions) {
+      if (!subscription.isOfANode() && !subscription.isStalled()) {
+        ready++;
+      }
+    }
+    if (ready == 0) {
+      return 0;
+    }
+    long waiting = waitingBroadcastBytes.addAndGet(frame.length);
+    if (waiting > MAX_WAITING_BROADCAST_BYTES && waiting > frame.length) {
+      waitingBroadcastBytes.addAndGet(-frame.length);
+      return 0;
+    }
+    onLoop(
+        () -> {
+          waitingBroadcastBytes.addAndGet(-frame.length);
+          subscriptions.forEach(subscription -> subscription.broadcast(frame));
+        });
+    return ready;
+  }
+
+  void end(BrokerException reason, Predicate<Subscription> which) {
+    onLoop(
+        () -> {
+          for (Subscription subscription : subscriptions) {
+            if (which.test(subscription)) {
+              subscription.end(reason);
+            }
+          }
+        });
+  }
+
+  private void onLoop(Runnable task) {
+    try {
+      loop.execute(task);
+    } catch (RejectedExecutionException e) {
+      // The loop has ended, and its connections with it: no client is left to receive the end.
+      subscriptions.forEach(Subscription::cancel);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+package org.raftbroker.engine.subscription;
+
+import java.util.concurrent.Executor;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.StoredMessage;
+
+/**
+ * The transport to one subscriber. All methods except {@link #executor()} and {@link #client()} are
+ * called on that executor only.
+ */
+public interface Outbound {
+  /** Returns the only thread that may use the transport. It runs tasks in order. */
+  Executor executor();
+
+  /** Returns the client's address, for people. Any thread. */
+  String client();
+
+  /** Returns whether the transport accepts more without buffering beyond its own small limit. */
+  boolean isReady();
+
+  /**
+   * Returns whether the node has enough memory to send this message now. If so, the caller must
+   * send it next. If not, the transport is not ready until there is enough.
+   */
+  boolean hasRoomFor(StoredMessage message);
+
+  /** Sends one stored message. Its frame is shared and must not be changed. */
+  void send(StoredMessage message);
+
+  /**
+   * Sends an encoded {@code MessageResponse} with id 0: an ephemeral message, or a pattern's
+   * progress.
+   */
+  void sendBroadcast(byte[] frame);
+
+  /** Sends a progress frame: everything up to {@code headId} has been sent. */
+  void sendProgress(long headId);
+
+  /** Sends what was held back to fill a larger frame. Called after a run of messages. */
+  void flush();
+
+  /** Ends the stream with an error. Nothing is sent afterwards. */
+  void end(BrokerException reason);
+}

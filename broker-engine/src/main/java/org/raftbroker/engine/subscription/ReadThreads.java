@@ -1,0 +1,118 @@
+package org.raftbroker.engine.subscription;
+
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * The threads that read stores for subscriptions, so that no event loop and no apply thread waits
+ * for a disk. Any thread; nothing blocks.
+ *
+ * <p>They limit the runs of messages that have been read but not sent, over all subscriptions: a
+ * read starts when one of the {@link Places} is free. Reads that wait for the archive or for
+ * another node have their own places, so they cannot delay reads of the local store.
+ */
+final class ReadThreads implements AutoCloseable {
+  /** More than one, so that a thread can read the next run while an event loop sends. */
+  static final int RUNS_A_THREAD = 4;
+
+  private final ExecutorService threads;
+
+  /** For reads that need only this node's store. */
+  final Places here;
+
+  /** For reads that wait for the archive or another node. */
+  final Places elsewhere;
+
+  ReadThreads(int threadCount) {
+    AtomicInteger number = new AtomicInteger();
+    threads =
+        Executors.newFixedThreadPool(
+            threadCount, task -> new Thread(task, "delivery-read-" + number.incrementAndGet()));
+    here = new Places(threadCount * RUNS_A_THREAD);
+    elsewhere = new Places(threadCount * RUNS_A_THREAD);
+  }
+
+  /** Runs a task that reads no messages. Rejected after {@link #close()}. */
+  void execute(Runnable task) {
+    threads.execute(task);
+  }
+
+  int runsInMemory() {
+    return here.taken() + elsewhere.taken();
+  }
+
+  /** Ends the threads. Reads that wait for a place are dropped. */
+  @Override
+  public void close() {
+    here.close();
+    elsewhere.close();
+    threads.shutdown();
+    try {
+      if (!threads.awaitTermination(10, TimeUnit.SECONDS)) {
+        threads.shutdownNow();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      threads.shutdownNow();
+    }
+  }
+
+  /**
+   * Places for a fixed number of runs in memory. While a subscription waits for a place, it holds
+   * only its cursor. It waits for one place at a time, so the queue is never longer than the number
+   * of subscriptions.
+   */
+  final class Places {
+    private final int count;
+
+    // Guarded by this.
+    private final Queue<Runnable> waiting = new ArrayDeque<>();
+    private int free;
+    private boolean closed;
+
+    private Places(int count) {
+      this.count = count;
+      this.free = count;
+    }
+
+    /**
+     * Runs a read as soon as a place is free. The caller must call {@link #leave()} exactly once
+     * afterwards, unless the read is rejected because the threads are closed.
+     */
+    synchronized void read(Runnable read) {
+      if (closed) {
+        throw new RejectedExecutionException("the reading threads are closed");
+      }
+      if (free == 0) {
+        waiting.add(read);
+        return;
+      }
+      threads.execute(read);
+      free--;
+    }
+
+    /** Frees the place, after the run was sent or dropped. */
+    synchronized void leave() {
+      Runnable next = waiting.poll();
+      if (next == null || closed) {
+        free++;
+      } else {
+        threads.execute(next);
+      }
+    }
+
+    private synchronized int taken() {
+      return count - free;
+    }
+
+    private synchronized void close() {
+      closed = true;
+      waiting.clear();
+    }
+  }
+}

@@ -1,0 +1,305 @@
+package org.raftbroker.engine.subscription;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.SubjectBounds;
+import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.StoreException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A subject with subscriptions on this node: its tail and the source that fills it, its head as far
+ * as delivery knows, and the subscriptions by event loop. Any thread, unless stated otherwise.
+ */
+final class SubscribedSubject implements Feeds.Receiver {
+  private static final Logger log = LoggerFactory.getLogger(SubscribedSubject.class);
+
+  final Subject subject;
+  final Shard shard;
+  final SubjectTail tail;
+  private final SubscribedSubjects all;
+  private final Feeds feeds;
+  private final AtomicLong head = new AtomicLong();
+  private final Map<Executor, LoopSubscriptions> loops = new ConcurrentHashMap<>();
+
+  // The number of subscriptions, including those that are not in place yet. Only touched by
+  // SubscribedSubjects, one thread at a time.
+  int members;
+
+  // Only touched on the shard's apply thread.
+  private boolean touched;
+
+  // Guarded by this. If not null, messages come from another node.
+  private Feeds.@Nullable Feed feed;
+  private boolean closed;
+
+  SubscribedSubject(
+      Subject subject, Shard shard, SubjectTail tail, SubscribedSubjects all, Feeds feeds) {
+    this.subject = subject;
+    this.shard = shard;
+    this.tail = tail;
+    this.all = all;
+    this.feeds = feeds;
+  }
+
+  /**
+   * Returns the highest known id: at least the id of each message that the tail received or a read
+   * returned. A message up to the head that is not in the tail is in the store.
+   */
+  long head() {
+    return head.get();
+  }
+
+  Collection<LoopSubscriptions> loops() {
+    return loops.values();
+  }
+
+  boolean wantsProgress() {
+    return subscriptions().anyMatch(Subscription::wantsProgress);
+  }
+
+  /** Returns whether other nodes follow the subject here. */
+  boolean isFollowed() {
+    return subscriptions().anyMatch(Subscription::isOfANode);
+  }
+
+  Stream<Subscription> subscriptions() {
+    return loops.values().stream().flatMap(loop -> loop.all().stream());
+  }
+
+  /**
+   * Adds new messages without waking the subscriptions. Returns whether this is the first call
+   * since the last {@link #wake()}. Only on the shard's apply thread.
+   */
+  boolean append(List<StoredMessage> messages) {
+    tail.append(messages);
+    // After the tail, so that every thread that sees this head finds the messages there.
+    raiseHead(messages.get(messages.size() - 1).id());
+    boolean first = !touched;
+    touched = true;
+    return first;
+  }
+
+  /** Makes every subscription check for new messages. Only on the shard's apply thread. */
+  void wake() {
+    touched = false;
+    wakeAll();
+  }
+
+  private void wakeAll() {
+    loops.values().forEach(LoopSubscriptions::wake);
+  }
+
+  /**
+   * Follows the subject at another node while this node has no serving replica. It starts after the
+   * head, because older messages are in the tail or can be read. Never blocks.
+   */
+  void followElsewhere() {
+    synchronized (this) {
+      if (closed || feed != null || shard.servesHere() || !shard.servesElsewhere()) {
+        return;
+      }
+      feed = feeds.follow(shard.number(), subject, head() + 1, this);
+    }
+  }
+
+  /**
+   * Selects the source of messages: this node's replica while it serves, otherwise another node.
+   * Locally applied messages always reach the tail, so both sources may deliver the same messages
+   * for a moment; the tail ignores duplicates. May read from disk.
+   */
+  void feed() {
+    if (!shard.servesHere()) {
+      followElsewhere();
+      return;
+    }
+    Feeds.Feed before;
+    synchronized (this) {
+      before = feed;
+      feed = null;
+    }
+    if (before != null) {
+      // The other node may not have delivered everything that was applied here before this replica
+      // started to serve.
+      try {
+        readHead();
+      } finally {
+        before.stop();
+      }
+      wakeAll();
+    }
+  }
+
+  @Override
+  public void onMessages(List<StoredMessage> messages) {
+    tail.append(messages);
+    // After the tail, so that every thread that sees this head finds the messages there.
+    raiseHead(messages.get(messages.size() - 1).id());
+    wakeAll();
+  }
+
+  @Override
+  public void onHead(long id) {
+    if (id > head()) {
+      raiseHead(id);
+      wakeAll();
+    }
+  }
+
+  /** Stops the source after the last subscription has ended. */
+  void close() {
+    Feeds.Feed before;
+    synchronized (this) {
+      closed = true;
+      before = feed;
+      feed = null;
+    }
+    if (before != null) {
+      before.stop();
+    }
+    tail.close();
+  }
+
+  /** Reads the head of this node's replica. May read from disk. */
+  void readHead() {
+    raiseHead(shard.headHere(subject));
+  }
+
+  /**
+   * Reads messages for a subscription. May read from disk before it returns.
+   *
+   * @return fails with a {@link BrokerException} if no replica reaches this subject's head, because
+   *     the shard has lost its store and is being rebuilt; waiting would mean to repeat the read
+   *     again and again. Also fails if the archive has the messages and does not answer
+   */
+  CompletableFuture<MessageRun> read(long fromId, int maxBytes) {
+    long known = head();
+    return shard
+        .read(subject, fromId, maxBytes, known)
+        .thenApply(
+            run -> {
+              if (run.isShortOf(known)) {
+                throw stopped("is rebuilding");
+              }
+              raiseHead(run.knownHead());
+              return run;
+            });
+  }
+
+  /** Returns the first id that a subscription wants. */
+  CompletableFuture<Long> firstId(Start start) {
+    // Starting with new messages, or at a time, requires the newest state.
+    boolean upToDate = start instanceof Start.New || start instanceof Start.FromTime;
+    return shard.bounds(subject, upToDate).thenCompose(bounds -> firstId(start, bounds));
+  }
+
+  private CompletableFuture<Long> firstId(Start start, SubjectBounds bounds) {
+    raiseHead(bounds.head());
+    if (start instanceof Start.FromTime from) {
+      return shard.firstIdAtOrAfter(subject, from.millis());
+    }
+    if (start instanceof Start.New) {
+      return CompletableFuture.completedFuture(bounds.head() + 1);
+    }
+    // Not before the first id, even if the tail still has messages that were purged.
+    return CompletableFuture.completedFuture(
+        start instanceof Start.FromId from
+            ? Math.max(from.id(), bounds.firstId())
+            : bounds.firstId());
+  }
+
+  /** Adds a subscription whose transport uses {@code executor}. */
+  void add(Subscription subscription, Executor executor) {
+    loops.compute(
+        executor,
+        (key, there) -> {
+          LoopSubscriptions loop = there == null ? new LoopSubscriptions(key) : there;
+          loop.all().add(subscription);
+          return loop;
+        });
+  }
+
+  /** Reverts {@link #add} and the {@link SubscribedSubjects#join} before it. */
+  void remove(Subscription subscription, Executor executor) {
+    loops.computeIfPresent(
+        executor,
+        (key, loop) -> {
+          loop.all().remove(subscription);
+          return loop.all().isEmpty() ? null : loop;
+        });
+    all.leave(this);
+  }
+
+  void endAll(BrokerException reason) {
+    end(reason, subscription -> true);
+  }
+
+  /** Ends the subscriptions of other nodes, because this node has no serving replica any more. */
+  void endFollowed(BrokerException reason) {
+    end(reason, Subscription::isOfANode);
+  }
+
+  private void end(BrokerException reason, Predicate<Subscription> which) {
+    loops.values().forEach(loop -> loop.end(reason, which));
+  }
+
+  /** Returns the error for a client whose subscription cannot continue, and logs the cause. */
+  BrokerException refusal(Throwable failure) {
+    Throwable cause =
+        failure instanceof CompletionException e && e.getCause() != null ? e.getCause() : failure;
+    if (cause instanceof BrokerException refusal) {
+      return refusal;
+    }
+    if (cause instanceof RejectedExecutionException) {
+      return new BrokerException(
+          Reason.SHUTTING_DOWN,
+          "this node is stopping; subscribe to \"" + subject + "\" at another one");
+    }
+    if (cause instanceof StoreException) {
+      log.atWarn()
+          .addKeyValue("shard", shard.number())
+          .addKeyValue("subject", subject)
+          .addKeyValue("cause", cause.getMessage())
+          .log("subscription ended because the store cannot be read");
+    } else {
+      // A defect of the broker. Continuing could skip messages, so the stream ends.
+      log.atError()
+          .setCause(cause)
+          .addKeyValue("shard", shard.number())
+          .addKeyValue("subject", subject)
+          .log("subscription failed unexpectedly");
+    }
+    return stopped("cannot read");
+  }
+
+  private BrokerException stopped(String what) {
+    return new BrokerException(
+        Reason.SHARD_STOPPED,
+        String.format(
+            "this node %s shard %s, which \"%s\" belongs to; see this node's log for the cause."
+                + " Resume at another node after the last id received",
+            what, shard.number(), subject));
+  }
+
+  private void raiseHead(long id) {
+    if (id > head.get()) {
+      head.accumulateAndGet(id, Math::max);
+    }
+  }
+}

@@ -1,0 +1,358 @@
+package org.raftbroker.engine.subscription;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.storage.MessageRun;
+
+/**
+ * One client's stream as a cursor: the subject and the next id. It has no queue. While the
+ * transport is ready, it sends the next message, from the subject's tail or, if the cursor is
+ * further behind, from the store. While the transport is not ready, it holds no messages.
+ *
+ * <p>After a read of the store, it sends as many messages as the transport accepts, drops the rest
+ * and reads them again when the transport is ready. The next read is only as large as what was
+ * accepted. Reads grow again while the transport would accept more.
+ *
+ * <p>It sends progress only after it has sent everything up to the head: the first time that this
+ * is so, and after each call of {@link #progress}. A subscription that is behind sends none: its
+ * messages already show that the stream is alive. A progress frame thus always means what the
+ * contract says: no more messages will come up to the head that it names.
+ *
+ * <p>All methods run on its executor, unless stated otherwise.
+ */
+public final class Subscription {
+  /** After this much, other tasks of the event loop get their turn. */
+  private static final int RUN_MESSAGES = 256;
+
+  private static final long RUN_BYTES = 256 * 1024;
+
+  /** Half of what gRPC's transport accepts before it is not ready. */
+  private static final int FIRST_READ_BYTES = 16 * 1024;
+
+  private static final int MIN_READ_BYTES = 4 * 1024;
+
+  enum For {
+    CLIENT,
+    CLIENT_WITH_PROGRESS,
+    /** Another node. It receives progress frames, but gets broadcasts without a subscription. */
+    NODE
+  }
+
+  private final SubscribedSubject subject;
+  private final Outbound outbound;
+  private final DeliveryContext context;
+  private final For whom;
+  private final long startedAtMillis;
+  private final AtomicBoolean closed = new AtomicBoolean();
+
+  // Written only on the executor; read by any thread.
+  private volatile long nextId;
+  private volatile boolean stalled;
+  private volatile long behindSinceMillis;
+
+  // Only touched on the executor.
+  // Messages published before this log time are skipped; 0 once a later one was seen.
+  private long fromMillis;
+  private long lastSeenId;
+  private int readBytes;
+  private boolean reading;
+  private boolean drainScheduled;
+  private boolean progressDue;
+
+  Subscription(
+      SubscribedSubject subject,
+      long firstId,
+      long fromMillis,
+      For whom,
+      Outbound outbound,
+      DeliveryContext context) {
+    this.subject = subject;
+    this.nextId = firstId;
+    this.fromMillis = fromMillis;
+    this.whom = whom;
+    this.progressDue = whom != For.CLIENT;
+    this.outbound = outbound;
+    this.context = context;
+    this.startedAtMillis = context.clock().millis();
+    this.readBytes = Math.min(FIRST_READ_BYTES, context.maxReadBytes());
+  }
+
+  /** Continues, because the transport accepts more now. */
+  public void onReady() {
+    stalled = false;
+    drain();
+  }
+
+  /** Sends messages while the transport accepts them. */
+  void drain() {
+    if (closed.get() || reading) {
+      return;
+    }
+    // Read the head before the tail: messages up to this head that the tail lacks are in the store.
+    long head = subject.head();
+    Run run = new Run();
+    boolean tailEnded = false;
+    while (isReady()) {
+      if (run.isLong()) {
+        drainLater();
+        break;
+      }
+      StoredMessage message = subject.tail.firstAtOrAfter(run.next);
+      if (message == null) {
+        tailEnded = true;
+        break;
+      }
+      if (!run.take(message)) {
+        break;
+      }
+    }
+    boolean caughtUp = tailEnded && run.next > head;
+    if (caughtUp && progressDue) {
+      progressDue = false;
+      // A message is in the tail a moment before the head includes it.
+      outbound.sendProgress(Math.min(run.next - 1, Math.max(lastSeenId, subject.head())));
+      run.flushes = true;
+    }
+    run.end();
+    noteWhetherBehind(run);
+    if (tailEnded && !caughtUp) {
+      readStore();
+    }
+  }
+
+  private void noteWhetherBehind(Run run) {
+    boolean behind = run.next <= subject.head();
+    if (behind != (behindSinceMillis > 0)) {
+      behindSinceMillis = behind ? run.nowMillis : 0;
+    }
+  }
+
+  /** Sends progress as soon as everything up to the head was sent, if the receiver asked for it. */
+  void progress() {
+    if (whom != For.CLIENT) {
+      progressDue = true;
+      drain();
+    }
+  }
+
+  /** Sends an ephemeral message, unless the transport is not ready. */
+  void broadcast(byte[] frame) {
+    if (!isOfANode() && isReady()) {
+      outbound.sendBroadcast(frame);
+      outbound.flush();
+    }
+  }
+
+  void end(BrokerException reason) {
+    if (cancel()) {
+      outbound.end(reason);
+    }
+  }
+
+  /** Ends it without telling the client; returns false if it had already ended. Any thread. */
+  public boolean cancel() {
+    if (!closed.compareAndSet(false, true)) {
+      return false;
+    }
+    subject.remove(this, outbound.executor());
+    return true;
+  }
+
+  boolean wantsProgress() {
+    return whom == For.CLIENT_WITH_PROGRESS;
+  }
+
+  /** Returns whether another node receives the messages, for its own subscribers. */
+  boolean isOfANode() {
+    return whom == For.NODE;
+  }
+
+  /** Returns whether the transport was not ready at the last check. Any thread. */
+  boolean isStalled() {
+    return stalled;
+  }
+
+  /** Returns how many ids it is behind the head. Any thread. */
+  long lag() {
+    return Math.max(0, subject.head() - (nextId - 1));
+  }
+
+  /** Returns its current state. Any thread. */
+  SubscriptionStatus status() {
+    long head = subject.head();
+    long next = nextId;
+    // behindSinceMillis may be out of date, because only drain updates it.
+    long behindSince = next > head ? 0 : behindSinceMillis;
+    return new SubscriptionStatus(
+        subject.subject, outbound.client(), next, head, startedAtMillis, behindSince, stalled);
+  }
+
+  private boolean isReady() {
+    if (closed.get()) {
+      return false;
+    }
+    if (outbound.isReady()) {
+      return true;
+    }
+    stalled = true;
+    return false;
+  }
+
+  private void drainLater() {
+    if (!drainScheduled) {
+      drainScheduled = true;
+      onExecutor(
+          () -> {
+            drainScheduled = false;
+            drain();
+          });
+    }
+  }
+
+  private void readStore() {
+    long fromId = nextId;
+    int maxBytes = readBytes;
+    reading = true;
+    ReadThreads.Places here = context.reads().here;
+    try {
+      here.read(() -> readWhereItIs(here, fromId, maxBytes));
+    } catch (RejectedExecutionException e) {
+      end(subject.refusal(e));
+    }
+  }
+
+  /** Runs on a reading thread. Reads the local store, or waits for the archive or another node. */
+  private void readWhereItIs(ReadThreads.Places here, long fromId, int maxBytes) {
+    if (subject.shard.isStoredHere(subject.subject, fromId)) {
+      readRun(here, fromId, maxBytes);
+      return;
+    }
+    here.leave();
+    ReadThreads.Places elsewhere = context.reads().elsewhere;
+    try {
+      elsewhere.read(() -> readRun(elsewhere, fromId, maxBytes));
+    } catch (RejectedExecutionException e) {
+      var unused = onExecutor(() -> end(subject.refusal(e)));
+    }
+  }
+
+  /** Runs on a reading thread. */
+  private void readRun(ReadThreads.Places places, long fromId, int maxBytes) {
+    CompletableFuture<MessageRun> read;
+    try {
+      read =
+          closed.get()
+              ? CompletableFuture.completedFuture(MessageRun.EMPTY)
+              : subject.read(fromId, maxBytes);
+    } catch (RuntimeException e) {
+      read = CompletableFuture.failedFuture(e);
+    }
+    var unused =
+        read.whenComplete(
+            (run, failure) -> {
+              BrokerException refusal = failure == null ? null : subject.refusal(failure);
+              handOver(places, refusal == null ? () -> send(run) : () -> end(refusal));
+            });
+  }
+
+  /** Runs on the thread that has read. */
+  private void handOver(ReadThreads.Places places, Runnable result) {
+    boolean accepted =
+        onExecutor(
+            () -> {
+              try {
+                result.run();
+              } finally {
+                places.leave();
+              }
+            });
+    if (!accepted) {
+      places.leave();
+    }
+  }
+
+  private void send(MessageRun read) {
+    reading = false;
+    Run run = new Run();
+    boolean cut = false;
+    for (StoredMessage message : read.messages()) {
+      if (!isReady() || !run.take(message)) {
+        cut = true;
+        break;
+      }
+    }
+    if (cut) {
+      readBytes = (int) Math.min(context.maxReadBytes(), Math.max(MIN_READ_BYTES, run.bytes));
+    } else {
+      run.next = Math.max(run.next, read.completeTo() + 1);
+    }
+    run.end();
+    if (!cut && isReady()) {
+      readBytes = Math.min(context.maxReadBytes(), 2 * readBytes);
+    }
+    drain();
+  }
+
+  private boolean onExecutor(Runnable task) {
+    Executor executor = outbound.executor();
+    try {
+      executor.execute(task);
+      return true;
+    } catch (RejectedExecutionException e) {
+      cancel(); // the event loop has ended, and the client's connection with it
+      return false;
+    }
+  }
+
+  /** Messages that are sent together. */
+  private final class Run {
+    private final long nowMillis = context.clock().millis();
+    private long next = nextId;
+    private int seen;
+    private int sent;
+    private long bytes;
+    private boolean flushes;
+
+    boolean isLong() {
+      return seen >= RUN_MESSAGES || bytes >= RUN_BYTES;
+    }
+
+    /**
+     * Sends a message, or skips it if it is too early or has expired; returns false if there is no
+     * room for it.
+     */
+    boolean take(StoredMessage message) {
+      if (fromMillis != 0 && MessageFrame.publishedAtMillis(message.frame()) >= fromMillis) {
+        fromMillis = 0; // log time never decreases
+      }
+      if (fromMillis == 0 && !message.isExpiredAt(nowMillis)) {
+        if (!outbound.hasRoomFor(message)) {
+          stalled = true;
+          return false;
+        }
+        outbound.send(message);
+        sent++;
+        bytes += message.frame().length;
+      }
+      next = message.id() + 1;
+      lastSeenId = message.id();
+      seen++;
+      return true;
+    }
+
+    void end() {
+      nextId = next;
+      if (sent > 0) {
+        context.observer().onDelivered(sent, bytes);
+      }
+      if (sent > 0 || flushes) {
+        outbound.flush();
+      }
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package org.raftbroker.engine.subscription;
+
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.StoredMessage;
+
+/**
+ * Consecutive messages of a tail. Messages are only added at the end, under the monitor of {@link
+ * TailMemory}. Any thread reads without a lock.
+ */
+final class TailChunk {
+  /** Memory of a message besides its frame: its object, the array's header and its slot here. */
+  private static final long MESSAGE_OVERHEAD = 64;
+
+  final SubjectTail tail;
+  private final StoredMessage[] messages;
+  final long firstId;
+
+  // Guarded by the monitor of TailMemory.
+  private long bytes;
+
+  // Written after the messages that it counts, so that a thread that reads it sees them.
+  private volatile int size;
+
+  /** Creates a chunk with its first message and room for {@code capacity}. */
+  TailChunk(SubjectTail tail, StoredMessage first, int capacity) {
+    this.tail = tail;
+    this.messages = new StoredMessage[capacity];
+    this.firstId = first.id();
+    add(first);
+  }
+
+  static long bytes(StoredMessage message) {
+    return message.frame().length + MESSAGE_OVERHEAD;
+  }
+
+  StoredMessage first() {
+    return messages[0];
+  }
+
+  int size() {
+    return size;
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  boolean isFull(int maxBytes) {
+    return size == messages.length || bytes >= maxBytes;
+  }
+
+  void add(StoredMessage message) {
+    int at = size;
+    messages[at] = message;
+    bytes += bytes(message);
+    size = at + 1;
+  }
+
+  /** Returns the first message whose id is at least {@code id}; null if all ids are lower. */
+  @Nullable StoredMessage firstAtOrAfter(long id) {
+    int low = 0;
+    int high = size;
+    // Without reserved ids in between, a message's position follows from its id.
+    long guess = id - firstId;
+    if (guess >= 0 && guess < high && messages[(int) guess].id() == id) {
+      return messages[(int) guess];
+    }
+    int end = high;
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      if (messages[middle].id() < id) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low == end ? null : messages[low];
+  }
+}

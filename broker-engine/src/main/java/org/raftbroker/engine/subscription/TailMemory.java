@@ -1,0 +1,60 @@
+package org.raftbroker.engine.subscription;
+
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/**
+ * Limits the memory of all tails of a node. At the limit, the oldest chunk is dropped, whichever
+ * subject it belongs to, so busy subjects get the memory of idle ones.
+ *
+ * <p>Its monitor guards every change of every tail. A thread holds it for one run of messages of
+ * one subject, only as long as it takes to store references. Readers never take it.
+ */
+final class TailMemory {
+  private static final int MAX_CHUNK_BYTES = 64 * 1024;
+
+  /** So that dropping a chunk removes only a small part of a tail. */
+  private static final int CHUNKS_A_TAIL = 16;
+
+  private final long maxBytes;
+  private final long maxTailBytes;
+  private final Set<TailChunk> oldestFirst = new LinkedHashSet<>();
+  private long bytes;
+
+  /** Limits all tails together, and each of them. */
+  TailMemory(long maxBytes, long maxTailBytes) {
+    this.maxBytes = maxBytes;
+    this.maxTailBytes = Math.min(maxBytes, maxTailBytes);
+  }
+
+  long maxTailBytes() {
+    return maxTailBytes;
+  }
+
+  int chunkBytes() {
+    return (int) Math.min(MAX_CHUNK_BYTES, maxTailBytes / CHUNKS_A_TAIL);
+  }
+
+  synchronized long bytes() {
+    return bytes;
+  }
+
+  synchronized void add(TailChunk chunk) {
+    oldestFirst.add(chunk);
+  }
+
+  /** Records {@code by} more bytes, and drops the oldest chunks if the limit is exceeded. */
+  synchronized void grow(long by) {
+    bytes += by;
+    while (bytes > maxBytes) {
+      oldestFirst.iterator().next().tail.dropOldest();
+    }
+  }
+
+  synchronized void remove(TailChunk chunk) {
+    if (!oldestFirst.remove(chunk)) {
+      throw new IllegalStateException("a chunk was dropped twice");
+    }
+    bytes -= chunk.bytes();
+  }
+}

@@ -1,0 +1,81 @@
+package org.raftbroker.engine.subscription.pattern;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.raftbroker.message.PatternIndex;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.storage.JournalPosition;
+
+/**
+ * Wakes the readers of one shard's journal when a message for their pattern is applied, and tells
+ * them how far they can skip. So a quiet pattern reads nothing of a busy journal. Any thread.
+ */
+final class Arrivals {
+  /** A reader's registration, with a position before which nothing has matched since. */
+  final class Arrival implements AutoCloseable {
+    private final SubjectPattern pattern;
+    private final CompletableFuture<JournalPosition> position = new CompletableFuture<>();
+
+    private Arrival(SubjectPattern pattern) {
+      this.pattern = pattern;
+    }
+
+    /** Completes on the apply thread, or when it is closed. */
+    CompletableFuture<JournalPosition> position() {
+      return position;
+    }
+
+    @Override
+    public void close() {
+      synchronized (Arrivals.this) {
+        waiting.remove(pattern, this);
+        position.complete(end);
+      }
+    }
+  }
+
+  // Guarded by "this".
+  private final PatternIndex<Arrival> waiting = new PatternIndex<>();
+  private JournalPosition end = JournalPosition.at(0);
+
+  synchronized Arrival await(SubjectPattern pattern) {
+    Arrival arrival = new Arrival(pattern);
+    waiting.add(pattern, arrival);
+    return arrival;
+  }
+
+  /**
+   * @param journalEnd returns the position after the entry of these messages
+   */
+  synchronized void applied(List<StoredMessage> messages, Supplier<JournalPosition> journalEnd) {
+    if (waiting.isEmpty()) {
+      return;
+    }
+    JournalPosition after = journalEnd.get();
+    Set<Arrival> matched = new HashSet<>();
+    Subject previous = null;
+    for (StoredMessage message : messages) {
+      if (!message.subject().equals(previous)) {
+        previous = message.subject();
+        waiting.forEachMatch(previous, matched::add);
+      }
+    }
+    end = new JournalPosition(after.timeMillis(), after.logIndex() - 1, 0);
+    matched.forEach(Arrival::close);
+    end = after;
+  }
+
+  /**
+   * Lets all waiting readers resume where they were, because the store has messages that were never
+   * reported.
+   */
+  synchronized void skippedAhead() {
+    end = JournalPosition.at(0);
+    waiting.values().forEach(Arrival::close);
+  }
+}

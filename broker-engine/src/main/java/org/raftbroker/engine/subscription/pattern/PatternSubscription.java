@@ -1,0 +1,165 @@
+package org.raftbroker.engine.subscription.pattern;
+
+import java.util.BitSet;
+import java.util.concurrent.TimeUnit;
+import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.Progress;
+import org.raftbroker.proto.peer.MatchAnswer;
+import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.MatchedMessage;
+import org.raftbroker.proto.peer.PatternPosition;
+import org.raftbroker.proto.peer.ShardPosition;
+
+/**
+ * One client's stream of a pattern: a position in each shard, and at most one read of each in
+ * progress. What the transport does not accept is dropped and read again. Only touched on the
+ * outbound's executor, unless stated otherwise.
+ */
+public final class PatternSubscription {
+  private static final long PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  final SubjectPattern pattern;
+
+  private final Wildcards wildcards;
+  private final Outbound outbound;
+  private final boolean progress;
+  private final PatternPosition.Builder position;
+  private final BitSet idle = new BitSet();
+  private long sentNanos = System.nanoTime();
+  private boolean started;
+  private volatile boolean closed;
+
+  PatternSubscription(
+      Wildcards wildcards,
+      SubjectPattern pattern,
+      PatternPosition from,
+      boolean progress,
+      Outbound outbound) {
+    this.wildcards = wildcards;
+    this.pattern = pattern;
+    this.position = from.toBuilder();
+    this.progress = progress;
+    this.outbound = outbound;
+    idle.set(0, from.getShardsCount());
+  }
+
+  /** Begins or continues, because the transport accepts more now. */
+  public void onReady() {
+    if (!started) {
+      started = true;
+      sendProgress();
+      outbound.flush();
+    }
+    for (int shard = idle.nextSetBit(0);
+        shard >= 0 && isReady();
+        shard = idle.nextSetBit(shard + 1)) {
+      idle.clear(shard);
+      int number = shard;
+      var unused =
+          wildcards
+              .read(
+                  MatchQuestion.newBuilder()
+                      .setShard(shard)
+                      .setPattern(pattern.toString())
+                      .setFrom(position.getShards(shard))
+                      .build())
+              .whenCompleteAsync(
+                  (answer, failure) -> {
+                    if (failure == null) {
+                      send(number, answer);
+                    } else {
+                      end(BrokerException.of(failure, Reason.NO_QUORUM));
+                    }
+                  },
+                  outbound.executor());
+    }
+  }
+
+  private void send(int shard, MatchAnswer answer) {
+    long nowMillis = wildcards.clock.millis();
+    int sent = 0;
+    long bytes = 0;
+    boolean isCut = false;
+    for (MatchedMessage matched : answer.getMessagesList()) {
+      ShardPosition before = position.getShards(shard);
+      StoredMessage message =
+          StoredMessage.ofFrame(
+              Subject.accepted(matched.getSubject()),
+              MessageFrame.withPosition(
+                  matched.getMessage(),
+                  position.setShards(shard, matched.getAfter()).build().toByteString()));
+      if (message.isExpiredAt(nowMillis)) {
+        continue;
+      }
+      isCut = !isReady() || !outbound.hasRoomFor(message);
+      if (isCut) {
+        position.setShards(shard, before);
+        break;
+      }
+      outbound.send(message);
+      sent++;
+      bytes += message.frame().length;
+    }
+    if (!isCut) {
+      position.setShards(shard, answer.getNext());
+    }
+    if (sent > 0) {
+      sentNanos = System.nanoTime();
+      wildcards.observer.onDelivered(sent, bytes);
+    } else if (System.nanoTime() - sentNanos > PROGRESS_NANOS) {
+      sendProgress();
+    }
+    outbound.flush();
+    idle.set(shard);
+    onReady();
+  }
+
+  private void sendProgress() {
+    if (progress && isReady()) {
+      sentNanos = System.nanoTime();
+      outbound.sendBroadcast(
+          MessageResponse.newBuilder()
+              .setProgress(Progress.getDefaultInstance())
+              .setPosition(position.build().toByteString())
+              .build()
+              .toByteArray());
+    }
+  }
+
+  private boolean isReady() {
+    return !closed && outbound.isReady();
+  }
+
+  /** Sends an ephemeral message, unless the transport is not ready. Any thread. */
+  void broadcast(byte[] frame, Runnable done) {
+    outbound
+        .executor()
+        .execute(
+            () -> {
+              done.run();
+              if (isReady()) {
+                outbound.sendBroadcast(frame);
+                outbound.flush();
+              }
+            });
+  }
+
+  /** Ends the stream with an error. Any thread. */
+  void end(BrokerException reason) {
+    cancel();
+    outbound.executor().execute(() -> outbound.end(reason));
+  }
+
+  /** Ends it without telling the client. Any thread. */
+  public void cancel() {
+    closed = true;
+    wildcards.remove(this);
+  }
+}

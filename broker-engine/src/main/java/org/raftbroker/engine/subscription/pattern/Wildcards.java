@@ -1,0 +1,226 @@
+package org.raftbroker.engine.subscription.pattern;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.DiscardUnknownFieldsParser;
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.Delivery;
+import org.raftbroker.engine.subscription.DeliveryObserver;
+import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.PatternIndex;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.peer.MatchAnswer;
+import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.PatternPosition;
+import org.raftbroker.proto.peer.ShardPosition;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.storage.JournalPosition;
+
+/** This node's subscriptions of patterns. Any thread; nothing blocks. */
+public final class Wildcards {
+  /** For so long, the replicas of a shard are tried in turn; longer than an election takes. */
+  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private static final long RETRY_MILLIS = 100;
+
+  /** Most bytes of broadcasts that may wait for event loops, counted once for each subscription. */
+  private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
+
+  /** The replicas of other nodes. */
+  public interface Elsewhere {
+    /** Returns the other members that have a replica of a shard. */
+    List<String> members(int shard);
+
+    /** Reads as {@link Matches#read} does; fails if the member does not answer in time. */
+    CompletableFuture<MatchAnswer> read(String memberId, MatchQuestion question);
+  }
+
+  final InstantSource clock;
+  final DeliveryObserver observer;
+
+  private final Shards shards;
+  private final Matches here;
+  private final Elsewhere elsewhere;
+  private final AtomicLong waitingBroadcastBytes = new AtomicLong();
+
+  // Which of the other replicas to ask. It moves on after each failure.
+  private final AtomicIntegerArray turns;
+
+  // Guarded by "this".
+  private final PatternIndex<PatternSubscription> subscriptions = new PatternIndex<>();
+  private @Nullable BrokerException ended;
+
+  /** The clock decides which messages have expired. */
+  public Wildcards(
+      Shards shards,
+      Matches here,
+      Elsewhere elsewhere,
+      InstantSource clock,
+      DeliveryObserver observer) {
+    this.shards = shards;
+    this.here = here;
+    this.elsewhere = elsewhere;
+    this.clock = clock;
+    this.observer = observer;
+    this.turns = new AtomicIntegerArray(shards.all().size());
+  }
+
+  /**
+   * Starts a subscription as {@link Delivery#subscribe} does. It sends nothing before its {@link
+   * PatternSubscription#onReady}.
+   *
+   * @throws BrokerException {@link Reason#START_INVALID} for an id, or a position that this cluster
+   *     did not give
+   */
+  public CompletableFuture<PatternSubscription> subscribe(
+      SubjectPattern pattern, Start start, boolean progress, Outbound outbound) {
+    return position(start)
+        .thenApplyAsync(
+            from -> add(new PatternSubscription(this, pattern, from, progress, outbound)),
+            outbound.executor());
+  }
+
+  private CompletableFuture<PatternPosition> position(Start start) {
+    if (start instanceof Start.FromPosition resumed) {
+      return completedFuture(decode(resumed.position()));
+    }
+    if (start instanceof Start.FromId) {
+      throw new BrokerException(
+          Reason.START_INVALID,
+          "from_id is for one subject; a pattern starts with new messages, the earliest ones, a time or a position",
+          Map.of("field", "from_id"));
+    }
+    ShardPosition atTime =
+        Matches.toProto(
+            JournalPosition.at(start instanceof Start.FromTime time ? time.millis() : 0));
+    List<CompletableFuture<ShardPosition>> parts =
+        shards.all().stream()
+            .map(
+                shard ->
+                    start instanceof Start.New
+                        ? read(MatchQuestion.newBuilder().setShard(shard.number()).build())
+                            .thenApply(MatchAnswer::getNext)
+                        : completedFuture(atTime))
+            .toList();
+    return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
+        .thenApply(
+            done ->
+                PatternPosition.newBuilder()
+                    .addAllShards(parts.stream().map(CompletableFuture::join).toList())
+                    .build());
+  }
+
+  private PatternPosition decode(ByteString bytes) {
+    PatternPosition position;
+    try {
+      position = DiscardUnknownFieldsParser.wrap(PatternPosition.parser()).parseFrom(bytes);
+    } catch (InvalidProtocolBufferException e) {
+      position = PatternPosition.getDefaultInstance(); // refused below
+    }
+    if (position.getShardsCount() != shards.all().size()
+        || !position.getShardsList().stream().allMatch(Wildcards::isValid)) {
+      throw new BrokerException(
+          Reason.START_INVALID,
+          "from_position is not a position of this cluster; copy it from a message or a progress frame",
+          Map.of("field", "from_position"));
+    }
+    return position;
+  }
+
+  private static boolean isValid(ShardPosition part) {
+    return (part.getTimeMillis()
+                | part.getLogIndex()
+                | part.getOffset()
+                | part.getUntilMillis()
+                | part.getNextId())
+            >= 0
+        && part.getSubjectBytes().size() <= Subject.MAX_BYTES;
+  }
+
+  /**
+   * Reads this node's replica if it serves, otherwise another one. Fails with a {@link
+   * BrokerException}.
+   */
+  CompletableFuture<MatchAnswer> read(MatchQuestion question) {
+    return read(question, 0);
+  }
+
+  /**
+   * @param failedNanos when the first attempt failed; 0 if none has
+   */
+  private CompletableFuture<MatchAnswer> read(MatchQuestion question, long failedNanos) {
+    int shard = question.getShard();
+    int turn = turns.get(shard);
+    List<String> members = shards.get(shard).servesHere() ? List.of() : elsewhere.members(shard);
+    return (members.isEmpty()
+            ? here.read(question)
+            : elsewhere.read(members.get(Math.floorMod(turn, members.size())), question))
+        .thenCompose(
+            answer ->
+                answer.hasRefusal()
+                    ? failedFuture(BrokerException.of(answer.getRefusal()))
+                    : completedFuture(answer))
+        .exceptionallyCompose(
+            failure -> {
+              turns.compareAndSet(shard, turn, turn + 1);
+              long sinceNanos = failedNanos == 0 ? System.nanoTime() | 1 : failedNanos;
+              return System.nanoTime() - sinceNanos > PATIENCE_NANOS
+                  ? failedFuture(BrokerException.of(failure, Reason.NO_QUORUM))
+                  : completedFuture(question)
+                      .thenComposeAsync(again -> read(again, sinceNanos), here.after(RETRY_MILLIS));
+            });
+  }
+
+  private synchronized PatternSubscription add(PatternSubscription subscription) {
+    if (ended != null) {
+      throw ended;
+    }
+    subscriptions.add(subscription.pattern, subscription);
+    return subscription;
+  }
+
+  synchronized void remove(PatternSubscription subscription) {
+    subscriptions.remove(subscription.pattern, subscription);
+  }
+
+  /**
+   * Hands an ephemeral message to the subscriptions that match, as {@link Delivery#broadcast} does.
+   */
+  public synchronized int broadcast(Subject subject, byte[] frame) {
+    int[] reached = {0};
+    subscriptions.forEachMatch(
+        subject,
+        subscription -> {
+          if (waitingBroadcastBytes.get() < MAX_WAITING_BROADCAST_BYTES) {
+            waitingBroadcastBytes.addAndGet(frame.length);
+            subscription.broadcast(frame, () -> waitingBroadcastBytes.addAndGet(-frame.length));
+            reached[0]++;
+          }
+        });
+    return reached[0];
+  }
+
+  public synchronized int subscriptions() {
+    return subscriptions.values().size();
+  }
+
+  /** Ends every subscription with {@code reason}, and every new one at once. */
+  public synchronized void endAll(BrokerException reason) {
+    ended = reason;
+    subscriptions.values().forEach(subscription -> subscription.end(reason));
+  }
+}

@@ -1,0 +1,255 @@
+package org.raftbroker.engine;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import com.google.protobuf.ByteString;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.raft.CommitObserver;
+import org.raftbroker.raft.GroupCommitConfig;
+import org.raftbroker.raft.Peers;
+import org.raftbroker.raft.ReplicaStatus;
+import org.raftbroker.raft.ReplicatedLog;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ShardQueries;
+import org.raftbroker.raft.Standing;
+import org.raftbroker.raft.apply.Applied;
+import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.storage.rocksdb.StoreConfig;
+
+/**
+ * A {@link ReplicatedShard} that this node leads alone: the real store, rules and group commit,
+ * with one thread instead of the Raft log. A test sets its clock, delays its commits and holds
+ * elections.
+ */
+@NullMarked
+public final class LeaderOfOne
+    implements ReplicatedLog,
+        ReplicatedShard.Replica,
+        CommitObserver,
+        Peers,
+        RemoteDispatchers,
+        InstantSource,
+        AutoCloseable {
+  public final ReplicatedShard shard;
+
+  private final RocksStores stores;
+  private final RocksShardStore store;
+  private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+  private final ExecutorService applyThread = Executors.newSingleThreadExecutor();
+  private final AtomicLong aheadMillis = new AtomicLong();
+  private final AtomicLong term = new AtomicLong(1);
+  private volatile Consumer<List<StoredMessage>> listener = messages -> {};
+  private volatile boolean hasMajority = true;
+  public volatile boolean isNearlyFull;
+
+  public LeaderOfOne(Path directory, long journalBytes) {
+    stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
+    store = stores.open(directory);
+    shard =
+        new ReplicatedShard(
+            0,
+            this,
+            store.reader(),
+            this,
+            new ReplicatedShard.Shared(
+                "n1",
+                GroupCommitConfig.DEFAULT,
+                this,
+                this,
+                timer,
+                timer,
+                this::millis,
+                200,
+                null,
+                number -> List.of("n1")));
+  }
+
+  /** Passes on the messages of each applied entry. */
+  public void listen(Consumer<List<StoredMessage>> applied) {
+    listener = applied;
+  }
+
+  /** Publishes one empty message on each subject, in one batch. */
+  public void publish(Stream<String> subjects) {
+    shard
+        .publish(
+            subjects
+                .map(name -> new NewMessage(new Subject(name), ByteString.EMPTY, 0, Map.of(), null))
+                .toList())
+        .join();
+  }
+
+  public void moveClock(Duration by) {
+    aheadMillis.addAndGet(by.toMillis());
+  }
+
+  public void elect() {
+    term.incrementAndGet();
+  }
+
+  public void loseMajority() {
+    hasMajority = false;
+  }
+
+  /** Commits nothing until the result is run. */
+  public Runnable delayCommits() {
+    CompletableFuture<Boolean> over = new CompletableFuture<>();
+    applyThread.execute(over::join);
+    return () -> over.complete(true);
+  }
+
+  @Override
+  public Instant instant() {
+    return Instant.now().plusMillis(aheadMillis.get());
+  }
+
+  @Override
+  public CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
+    return CompletableFuture.supplyAsync(
+        () -> {
+          Applied applied =
+              Applier.apply(
+                  store.view(),
+                  new Entry(term.get(), store.appliedIndex() + 1, millis(), submissions));
+          store.write(applied.changes());
+          listener.accept(applied.changes().messages());
+          return applied.outcomes();
+        },
+        applyThread);
+  }
+
+  @Override
+  public boolean leads() {
+    return true;
+  }
+
+  @Override
+  public String leaderId() {
+    return "n1";
+  }
+
+  @Override
+  public long leaderlessMillis() {
+    return 0;
+  }
+
+  @Override
+  public Standing standing() {
+    return new Standing(
+        term.get(),
+        true,
+        store.appliedIndex(),
+        hasMajority ? Set.of("n1") : Set.of("n1", "n2"),
+        Set.of());
+  }
+
+  @Override
+  public CompletableFuture<Void> applied(long index) {
+    return completedFuture(null);
+  }
+
+  @Override
+  public @Nullable String problem() {
+    return null;
+  }
+
+  @Override
+  public boolean isNearlyFull() {
+    return isNearlyFull;
+  }
+
+  @Override
+  public @Nullable String impairment() {
+    return null;
+  }
+
+  @Override
+  public @Nullable BrokerException diskFull() {
+    return null;
+  }
+
+  @Override
+  public boolean serves() {
+    return true;
+  }
+
+  @Override
+  public ReplicaStatus status() {
+    return ReplicaStatus.absent(0, "n1");
+  }
+
+  @Override
+  public CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
+    return failedFuture(alone());
+  }
+
+  @Override
+  public CompletableFuture<List<Outcome>> forward(
+      String memberId, int number, List<Submission> submissions) {
+    return failedFuture(alone());
+  }
+
+  @Override
+  public ShardQueries replica(String memberId, int number) {
+    throw alone();
+  }
+
+  @Override
+  public Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
+    throw alone();
+  }
+
+  @Override
+  public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
+    return failedFuture(alone());
+  }
+
+  private static IllegalStateException alone() {
+    return new IllegalStateException("no other node is reachable");
+  }
+
+  @Override
+  public void onCommitted(int number, int messages, int bytes, long nanos) {}
+
+  @Override
+  public void onRetry(int number, String cause) {}
+
+  @Override
+  public void close() {
+    timer.shutdownNow();
+    applyThread.shutdownNow();
+    store.close();
+    stores.close();
+  }
+}

@@ -1,0 +1,59 @@
+package org.raftbroker.engine.queue;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.group.Group;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
+
+/** One node that leads two shards with real stores. */
+final class GroupsTest {
+
+  private static final Duration BOUND = Duration.ofSeconds(30);
+
+  @Test
+  void copiesThatADeadNodeLeftBehindAreRepaired(@TempDir Path directory) {
+    ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+    try (LeaderOfOne original = new LeaderOfOne(directory.resolve("0"), 1 << 20);
+        LeaderOfOne copy = new LeaderOfOne(directory.resolve("1"), 1 << 20);
+        Dispatchers dispatchers = new Dispatchers(List.of(original.shard, copy.shard), original)) {
+      Group changed = group("changed", 1);
+      List<Group> wanted = List.of(changed.soughtTo(0, 2), group("created", 3), group("kept", 4));
+      store(original, wanted);
+      store(copy, List.of(changed, group("deleted", 5), group("kept", 4)));
+      Shards shards = new Shards(List.of(original.shard, copy.shard));
+
+      new Groups(new Leaders("n1", shards, dispatchers, original, () -> timer), original)
+          .startRepairs();
+
+      await()
+          .atMost(BOUND)
+          .untilAsserted(() -> assertThat(copy.shard.reader().groups("", 9)).isEqualTo(wanted));
+      assertThat(original.shard.reader().groups("", 9)).isEqualTo(wanted);
+    } finally {
+      timer.shutdownNow();
+    }
+  }
+
+  private static Group group(String name, long id) {
+    return new Group(
+        name, GroupSettings.newBuilder().addSubjects(">").build(), id, id, id, 1, 0, 0);
+  }
+
+  private static void store(LeaderOfOne leader, List<Group> groups) {
+    groups.forEach(
+        group ->
+            leader.shard.propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group)).join());
+  }
+}

@@ -1,0 +1,755 @@
+package org.raftbroker.engine.queue.dispatch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+import static org.awaitility.Awaitility.await;
+import static org.raftbroker.proto.Settlement.Action.DONE;
+import static org.raftbroker.proto.Settlement.Action.EXTEND;
+import static org.raftbroker.proto.Settlement.Action.PARK;
+import static org.raftbroker.proto.Settlement.Action.RELEASE;
+import static org.raftbroker.proto.Settlement.Action.RETRY;
+
+import com.google.protobuf.ByteString;
+import java.lang.ref.WeakReference;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.GroupStatus.Idle;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DeadLettersQuestion;
+import org.raftbroker.proto.peer.DispatchRequest;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.DispatchedMessage;
+import org.raftbroker.proto.peer.DispatchedRun;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupState;
+import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.raft.command.CommandCodec;
+
+/**
+ * One dispatcher with a real store, and workers that speak its frames. It has room for 64 lanes.
+ */
+final class DispatcherTest {
+  private static final Duration BOUND = Duration.ofSeconds(30);
+  private static final long GROUP_ID = 7;
+
+  private final LeaderOfOne leader;
+  private final Dispatcher dispatcher;
+  private final ScheduledExecutorService census = Executors.newSingleThreadScheduledExecutor();
+  private final AtomicLong skippedNanos = new AtomicLong();
+  private final AtomicLong frozenNanos = new AtomicLong();
+  private long sessions;
+
+  DispatcherTest(@TempDir Path directory) {
+    leader = new LeaderOfOne(directory, 1 << 20);
+    dispatcher =
+        new Dispatcher(
+            leader.shard,
+            leader,
+            () ->
+                (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
+                    + skippedNanos.get(),
+            256,
+            census);
+    leader.listen(messages -> dispatcher.onApplied());
+    dispatcher.start();
+  }
+
+  @AfterEach
+  void close() {
+    dispatcher.close();
+    census.shutdownNow();
+    leader.close();
+  }
+
+  @Test
+  void aSubjectMovesOnOnlyAfterItsSettlementIsCommitted() {
+    create(settings());
+    leader.publish(Stream.of("a", "a", "b"));
+    TestWorker worker = new TestWorker(9);
+    Lease first = worker.next();
+    assertThat(names(first, worker.next())).containsExactly("a#1", "b#1");
+
+    Runnable commit = leader.delayCommits();
+    worker.send(first, DONE);
+    worker.awaitIdle(Idle.SUBJECTS_BUSY);
+    commit.run();
+
+    assertThat(worker.verdict()).isEqualTo(Verdict.SETTLED);
+    assertThat(names(worker.next())).containsExactly("a#2");
+  }
+
+  @Test
+  void aDeadLetterWaitsWhileTheDiskNeedsItsReserve() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    TestWorker failing = new TestWorker(1);
+    Lease poison = failing.next();
+    leader.isNearlyFull = true;
+
+    failing.send(poison, PARK);
+
+    await()
+        .during(Duration.ofMillis(300))
+        .atMost(BOUND)
+        .until(() -> leader.shard.reader().groups("", 1).get(0).parked() == 0);
+    leader.isNearlyFull = false;
+    assertThat(failing.verdict()).isEqualTo(Verdict.SETTLED);
+  }
+
+  @Test
+  void aPoisonMessageIsParkedAfterExactlyItsAttemptsAndItsNeighboursLoseNone() {
+    create(
+        settings()
+            .setRun(3)
+            .setMaxAttempts(3)
+            .setRetryMinMillis(60_000)
+            .setRetryMaxMillis(100_000));
+    leader.publish(Stream.of("a", "a", "a"));
+    TestWorker worker = new TestWorker(1);
+
+    assertThat(worker.settle(worker.nextRun().get(0), RETRY)).isEqualTo(Verdict.SETTLED);
+    leader.publish(Stream.of("b"));
+    assertThat(worker.settle(worker.next(), DONE))
+        .as("another subject, meanwhile")
+        .isEqualTo(Verdict.SETTLED);
+    leader.moveClock(Duration.ofSeconds(60));
+    worker.settle(worker.nextRun().get(0), RETRY);
+    leader.moveClock(Duration.ofSeconds(61));
+    worker.awaitIdle(Idle.WAITING);
+    leader.moveClock(Duration.ofSeconds(39));
+    List<Lease> last = worker.nextRun();
+    assertThat(last).map(Lease::getAttempt).containsExactly(3, 1, 1);
+    assertThat(worker.lastFailure).isEqualTo("because");
+    worker.settle(last.get(0), RETRY);
+
+    assertThat(worker.nextRun())
+        .map(Lease::getId, Lease::getAttempt)
+        .containsExactly(tuple(2L, 1), tuple(3L, 1));
+    assertThat(
+            ask(question -> question.setDeadLetters(DeadLettersQuestion.newBuilder().setLimit(9)))
+                .getDeadLettersList())
+        .map(
+            DeadLetter::getId,
+            DeadLetter::getAttempts,
+            DeadLetter::getReason,
+            DeadLetter::getWorker)
+        .containsExactly(tuple(1L, 3, "because", "w1"));
+  }
+
+  @Test
+  void aWorkerThatHangsLosesOneAttemptGetsNothingMoreAndCannotSettleLate() {
+    create(settings().setLeaseMillis(100).setRun(2));
+    leader.publish(Stream.of("a", "a"));
+    TestWorker hanging = new TestWorker(1);
+    List<Lease> late = hanging.nextRun();
+    await().atMost(BOUND).until(() -> hanging.lost.contains(late.get(0).getToken()));
+    update(settings().setRun(2));
+
+    TestWorker other = new TestWorker(1);
+    List<Lease> again = other.nextRun();
+
+    assertThat(again).map(Lease::getAttempt).containsExactly(2, 1);
+    assertThat(hanging.runs).isEmpty();
+    assertThat(other.settle(again.get(1), DONE)).isEqualTo(Verdict.OUT_OF_ORDER);
+    assertThat(hanging.settle(late.get(0), DONE)).isEqualTo(Verdict.LEASE_LOST);
+    assertThat(other.settle(again.get(0), DONE)).isEqualTo(Verdict.SETTLED);
+    assertThat(hanging.settle(late.get(1), DONE))
+        .as("the same id and attempt as the other's")
+        .isEqualTo(Verdict.LEASE_LOST);
+    assertThat(other.settle(again.get(1), DONE)).isEqualTo(Verdict.SETTLED);
+  }
+
+  @Test
+  void neitherAJumpOfTheClockNorAPauseOfTheLeaderEndsALease() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    TestWorker worker = new TestWorker(1);
+    Lease lease = worker.next();
+
+    leader.moveClock(Duration.ofDays(3_650));
+    skippedNanos.addAndGet(Duration.ofHours(1).toNanos());
+    worker.awaitIdle(Idle.SUBJECTS_BUSY);
+
+    assertThat(worker.settle(lease, EXTEND)).isEqualTo(Verdict.SETTLED);
+    assertThat(worker.settle(lease, RELEASE)).isEqualTo(Verdict.SETTLED);
+    assertThat(worker.next().getAttempt()).isEqualTo(1);
+  }
+
+  @Test
+  void aRetryIsOnTimeAfterTheClockWasSetBack() {
+    create(settings());
+    leader.moveClock(Duration.ofDays(1));
+    leader.publish(Stream.of("a"));
+    leader.moveClock(Duration.ofDays(-1));
+    TestWorker worker = new TestWorker(1);
+
+    worker.settle(worker.next(), RETRY);
+
+    assertThat(worker.next().getAttempt()).isEqualTo(2);
+  }
+
+  @Test
+  void aNewLeaderKeepsStatedLeasesAndRedeliversTheOthersLaterWithoutAnAttempt() {
+    create(settings().setRun(2));
+    leader.publish(Stream.of("kept", "kept"));
+    TestWorker returning = new TestWorker(1);
+    List<Lease> kept = returning.nextRun();
+    returning.settle(kept.get(0), DONE);
+    leader.publish(Stream.of("orphan"));
+    new TestWorker(1).next();
+
+    leader.elect();
+    await().atMost(BOUND).until(() -> returning.refused);
+    TestWorker idle = new TestWorker(9);
+    idle.awaitIdle(Idle.NEW_LEADER);
+    TestWorker returned =
+        new TestWorker(returning.worker.toBuilder().setReconnects(1).addAllHeld(kept));
+    leader.moveClock(Duration.ofSeconds(1));
+    leader.publish(Stream.of("new"));
+
+    assertThat(names(idle.next()))
+        .as("what no worker can hold does not wait")
+        .containsExactly("new#1");
+    skippedNanos.addAndGet(Reign.GRACE_NANOS);
+    assertThat(idle.next())
+        .extracting(Lease::getSubject, Lease::getAttempt)
+        .containsExactly("orphan", 1);
+    assertThat(returned.settle(kept.get(0), DONE)).as("a repeat").isEqualTo(Verdict.LEASE_LOST);
+    assertThat(returned.settle(kept.get(1), DONE)).isEqualTo(Verdict.SETTLED);
+    assertThat(idle.runs).isEmpty();
+  }
+
+  @Test
+  void aLeaderWithoutAMajorityStopsLeasingBeforeAnotherCanBegin() {
+    create(settings());
+    TestWorker worker = new TestWorker(1);
+    worker.awaitIdle(Idle.NOTHING_NEW);
+
+    leader.loseMajority();
+    skippedNanos.addAndGet(Reign.GRACE_NANOS - 1);
+    worker.awaitIdle(Idle.NO_QUORUM);
+    leader.publish(Stream.of("a"));
+
+    worker.awaitIdle(Idle.NO_QUORUM);
+  }
+
+  @Test
+  void aWorkerThatReturnsKeepsWhatItHasAndAnOlderStreamCannotTakeItBack() {
+    create(settings());
+    leader.publish(Stream.of("arrived", "lost"));
+    TestWorker before = new TestWorker(2);
+    Lease arrived = before.next();
+    before.next();
+
+    TestWorker after = new TestWorker(before.worker.toBuilder().setReconnects(2).addHeld(arrived));
+    TestWorker stale = new TestWorker(before.worker.toBuilder().setReconnects(1));
+
+    assertThat(after.next())
+        .extracting(Lease::getSubject, Lease::getAttempt)
+        .containsExactly("lost", 1);
+    assertThat(after.settle(arrived, DONE)).isEqualTo(Verdict.SETTLED);
+    assertThat(List.of(before.refused, stale.refused, after.refused))
+        .containsExactly(true, true, false);
+  }
+
+  @Test
+  void moreSubjectsThanFitIntoMemoryTakeTurns() {
+    create(settings());
+    leader.publish(IntStream.range(0, 3 * 500).mapToObj(i -> "s" + i % 500));
+    assertThat(describe().getCount().getBacklog()).isEqualTo(1_500);
+    TestWorker worker = new TestWorker(8);
+
+    List<Lease> order = worker.finish(1_500);
+
+    assertThat(
+            order.stream()
+                .collect(
+                    Collectors.groupingBy(
+                        Lease::getSubject, Collectors.mapping(Lease::getId, Collectors.toList())))
+                .values())
+        .hasSize(500)
+        .containsOnly(List.of(1L, 2L, 3L));
+    assertThat(order.subList(0, 750).stream().map(Lease::getSubject).distinct())
+        .as("subjects in the first half")
+        .hasSizeGreaterThan(400);
+    assertThat(describe().getCount().getBacklog()).isZero();
+  }
+
+  @Test
+  void aTenantWithManySubjectsDoesNotDelayAnother() {
+    create(settings().setFairTokens(2));
+    leader.publish(
+        Stream.concat(
+            IntStream.range(0, 2_000).mapToObj(i -> "jobs.big." + i),
+            Stream.generate(() -> "jobs.small.a").limit(5)));
+
+    List<Lease> order = new TestWorker(1).finish(2_005);
+
+    assertThat(order.subList(0, 500))
+        .filteredOn(lease -> lease.getSubject().equals("jobs.small.a"))
+        .hasSize(5);
+  }
+
+  @Test
+  void moreDelayedSubjectsThanFitIntoMemoryArriveWhenTheyAreDue() {
+    create(settings());
+    leader
+        .shard
+        .publish(
+            IntStream.range(0, 300)
+                .mapToObj(i -> message("s" + i, 0, i < 150 ? 7_200_000 : 3_600_000))
+                .toList())
+        .join();
+    TestWorker worker = new TestWorker(8);
+    worker.awaitIdle(Idle.WAITING);
+
+    leader.moveClock(Duration.ofHours(1));
+    assertThat(worker.finish(150))
+        .allMatch(lease -> Integer.parseInt(lease.getSubject().substring(1)) >= 150);
+    worker.awaitIdle(Idle.WAITING);
+    leader.moveClock(Duration.ofHours(1));
+
+    worker.finish(150);
+    worker.awaitIdle(Idle.NOTHING_NEW);
+  }
+
+  @Test
+  void inAnUnorderedGroupAFailingMessageTakesOnePlaceAndTooManyStopTheSubject() {
+    create(settings().setUnordered(true).setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
+    leader.publish(Stream.generate(() -> "a").limit(3_100));
+    TestWorker worker = new TestWorker(50);
+    worker.send(worker.next(), RETRY);
+
+    worker.finish(2_000);
+    for (int i = 1; i < Cursor.MAX_OPEN; i++) {
+      worker.send(worker.next(), RETRY);
+    }
+    worker.awaitIdle(Idle.WAITING);
+    leader.moveClock(Duration.ofHours(1));
+
+    assertThat(worker.finish(1_100).stream().map(Lease::getId).distinct()).hasSize(1_100);
+    assertThat(describe().getCount().getBacklog()).isZero();
+  }
+
+  /** A lane counted as 512 bytes, whatever its cursor had, so failures filled the leader's heap. */
+  @Test
+  void onlyAFewSubjectsWithManyFailuresAreInMemoryAndTheyDelayNoOthers() {
+    create(settings().setUnordered(true));
+    for (int i = 0; i < 8; i++) {
+      publishAndFail(new Subject("s" + i), 1_000, 2);
+    }
+    TestWorker worker = new TestWorker(100);
+    List<Lease> held = new ArrayList<>(List.of(worker.next(), worker.next()));
+    worker.awaitIdle(Idle.SEARCHING);
+
+    leader.publish(Stream.of("healthy"));
+    held.add(worker.next());
+    assertThat(held).map(Lease::getSubject).containsExactly("s0", "s0", "healthy");
+
+    held.forEach(lease -> worker.send(lease, DONE));
+    assertThat(worker.finish(14)).allMatch(lease -> lease.getId() > 1_000);
+    worker.awaitIdle(Idle.WAITING);
+
+    leader.moveClock(Duration.ofHours(1));
+    assertThat(worker.finish(8_000)).doesNotHaveDuplicates();
+    assertThat(describe().getCount().getBacklog()).isZero();
+  }
+
+  /** Publishes messages that have failed and are due in an hour, and then untried ones. */
+  private void publishAndFail(Subject subject, int failed, int untried) {
+    leader.publish(Stream.generate(subject::name).limit(failed + untried));
+    long dueMillis = leader.millis() + Duration.ofHours(1).toMillis();
+    List<Step> failures =
+        LongStream.rangeClosed(1, failed)
+            .mapToObj(id -> Step.retry(subject, id, 1, dueMillis, "because"))
+            .toList();
+    leader.shard.propose(new AdvanceGroup("g", GROUP_ID, failures)).join();
+  }
+
+  @Test
+  void messagesArriveFromBehindMoreDelayedOnesThanFitIntoMemory() {
+    create(settings().setUnordered(true));
+    for (int i = 0; i < 10; i++) {
+      leader.shard.publish(Collections.nCopies(1_000, message("s" + i, 0, 3_600_000))).join();
+      leader.publish(Stream.of("s" + i));
+    }
+    TestWorker worker = new TestWorker(1);
+
+    assertThat(worker.finish(10)).map(Lease::getId).containsOnly(1_001L);
+    worker.awaitIdle(Idle.WAITING);
+  }
+
+  /** Closed workers left the line only at its head, which does not move in an idle group. */
+  @Test
+  void closedWorkersAndTheirCallsAreForgottenWithoutTraffic() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    var call = new WeakReference<>(visit(TestWorker::next));
+    new TestWorker(1).awaitIdle(Idle.SUBJECTS_BUSY);
+
+    // Only the leader's record of the worker has this string.
+    var name = new WeakReference<>(visit(worker -> {}).worker.getName());
+
+    await()
+        .atMost(BOUND)
+        .until(
+            () -> {
+              System.gc();
+              return call.get() == null && name.get() == null;
+            });
+  }
+
+  private TestWorker visit(Consumer<TestWorker> use) {
+    TestWorker worker = new TestWorker(1);
+    use.accept(worker);
+    worker.link.close();
+    return worker;
+  }
+
+  /** Each worker was sent a large message at once, so fifty of them filled the leader's memory. */
+  @Test
+  void largeMessagesForManyWorkersLeaveInSteps() {
+    create(settings());
+    ByteString large = ByteString.copyFrom(new byte[4 << 20]);
+    List<TestWorker> workers = Stream.generate(() -> new TestWorker(1)).limit(6).toList();
+    frozenNanos.set(System.nanoTime());
+
+    IntStream.range(0, 6)
+        .forEach(
+            i ->
+                leader
+                    .shard
+                    .publish(
+                        List.of(new NewMessage(new Subject("s" + i), large, 0, Map.of(), null)))
+                    .join());
+
+    await().atMost(BOUND).until(() -> describe().getInFlight() >= 4);
+    assertThat(describe().getInFlight()).isEqualTo(4);
+    frozenNanos.set(0);
+    workers.forEach(worker -> worker.settle(worker.next(), PARK));
+    assertThat(describe().getGroup().getParked()).isEqualTo(6);
+  }
+
+  /** A resend weighed 50 bytes, so one log entry could publish any number of large letters. */
+  @Test
+  void largeDeadLettersAreResentInEntriesOfTheirOwn() {
+    create(settings());
+    NewMessage large =
+        new NewMessage(new Subject("a"), ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null);
+    leader.shard.publish(Collections.nCopies(4, large)).join();
+    TestWorker worker = new TestWorker(1);
+    for (int i = 0; i < 4; i++) {
+
+      worker.settle(worker.next(), PARK);
+    }
+    worker.link.close();
+    List<Integer> messagesByEntry = new CopyOnWriteArrayList<>();
+    leader.listen(messages -> messagesByEntry.add(messages.size()));
+
+    LongStream.rangeClosed(1, 4)
+        .mapToObj(id -> CommandCodec.toProto(Step.of(Step.Kind.RESEND, large.subject(), id)))
+        .map(
+            step ->
+                dispatcher.ask(
+                    GroupQuestion.newBuilder()
+                        .setGroup("g")
+                        .setGroupId(GROUP_ID)
+                        .setStep(step)
+                        .build()))
+        .toList()
+        .forEach(CompletableFuture::join);
+
+    await()
+        .atMost(BOUND)
+        .untilAsserted(
+            () ->
+                assertThat(messagesByEntry)
+                    .filteredOn(count -> count > 0)
+                    .containsExactly(1, 1, 1, 1));
+  }
+
+  @Test
+  void reservedExpiredAndPurgedIdsArePassed() {
+    create(settings().setRun(9));
+    Subject subject = new Subject("a");
+    leader.publish(Stream.of("a", "a"));
+    leader.shard.purge(subject, 1).join();
+    leader.shard.reserve(subject, 1_000).join();
+    leader
+        .shard
+        .publish(List.of(message("a", 1, 0), message("a", 0, 0), message("a", 1, 0)))
+        .join();
+    leader.moveClock(Duration.ofSeconds(2));
+    TestWorker worker = new TestWorker(1);
+
+    assertThat(worker.finish(2)).map(Lease::getId).containsExactly(2L, 1_004L);
+
+    await().atMost(BOUND).until(() -> describe().getCount().getBacklog() == 0);
+  }
+
+  @Test
+  void messagesThatWereReadAheadAreNotDeliveredAfterAPurge() {
+    create(settings());
+    leader.publish(Stream.generate(() -> "a").limit(40));
+    TestWorker worker = new TestWorker(1);
+    Lease first = worker.next();
+
+    leader.shard.purge(new Subject("a"), 30).join();
+    worker.settle(first, DONE);
+
+    assertThat(worker.finish(10)).map(Lease::getId).startsWith(31L).endsWith(40L).isSorted();
+  }
+
+  /** Each settlement of a lone handler was a log entry, although other subjects waited for it. */
+  @Test
+  void settlementsShareLogEntriesWhileOtherSubjectsWait() {
+    create(settings());
+    leader.publish(IntStream.range(0, 60).mapToObj(i -> "s" + i));
+    TestWorker worker = new TestWorker(1);
+    long indexBefore = leader.shard.reader().journalEnd().logIndex();
+    long beginNanos = System.nanoTime();
+
+    worker.finish(25);
+
+    long ticks =
+        1 + Duration.ofNanos(System.nanoTime() - beginNanos).toMillis() / Dispatcher.TICK_MILLIS;
+    assertThat(leader.shard.reader().journalEnd().logIndex() - indexBefore)
+        .isBetween(1L, ticks + 1);
+  }
+
+  @Test
+  void aDeadLetterStopsALedgerUntilItIsDroppedAndASeekTakesLeasesAway() {
+    create(settings().setStopWhenParked(true));
+    leader.publish(Stream.of("a", "a"));
+    TestWorker worker = new TestWorker(2);
+    worker.settle(worker.next(), PARK);
+    assertThat(describe().getCount().getStoppedSubjects()).isEqualTo(1);
+    worker.awaitIdle(Idle.SUBJECTS_STOPPED);
+
+    assertThat(step(Step.Kind.DROP, 1).getNumber()).isEqualTo(1);
+    Lease second = worker.next();
+    assertThat(step(Step.Kind.SEEK, 4).getRefusal().getReason()).isEqualTo("ID_INVALID");
+    step(Step.Kind.SEEK, 1);
+
+    assertThat(names(second, worker.next())).containsExactly("a#2", "a#1");
+    assertThat(worker.settle(second, DONE)).isEqualTo(Verdict.LEASE_LOST);
+  }
+
+  private static NewMessage message(String subject, int expirationSeconds, long delayMillis) {
+    return new NewMessage(
+        new Subject(subject),
+        ByteString.EMPTY,
+        expirationSeconds,
+        Map.of(),
+        null,
+        NewMessage.ANY_HEAD,
+        delayMillis);
+  }
+
+  private static GroupSettings.Builder settings() {
+    return GroupSettings.newBuilder()
+        .addSubjects(">")
+        .setRun(1)
+        .setLeaseMillis(600_000)
+        .setMaxAttempts(10)
+        .setRetryMinMillis(1)
+        .setRetryMaxMillis(1);
+  }
+
+  private void create(GroupSettings.Builder settings) {
+    replace(Group.NO_REVISION, settings);
+    // Later messages are surely newer than the leadership.
+    leader.moveClock(Duration.ofSeconds(1));
+  }
+
+  private void update(GroupSettings.Builder settings) {
+    replace(1, settings);
+  }
+
+  private void replace(long revision, GroupSettings.Builder settings) {
+    Group group = new Group("g", settings.build(), GROUP_ID, GROUP_ID, revision + 1, 1, 0, 0);
+    assertThat(
+            ask(question ->
+                    question.setReplace(
+                        CommandCodec.toProto(new ReplaceGroup("g", revision, group))))
+                .getNumber())
+        .isEqualTo(1);
+  }
+
+  /** Describes the group after the steps so far, even if a count is slow. */
+  private GroupState describe() {
+    long askedMillis = leader.millis();
+    return await()
+        .pollDelay(Duration.ZERO)
+        .atMost(BOUND)
+        .until(
+            () -> ask(question -> question.setDescribe(true)).getGroups(0),
+            state -> state.getCount().getCountedAtMillis() >= askedMillis);
+  }
+
+  private GroupAnswer step(Step.Kind kind, long id) {
+    return ask(
+        question -> question.setStep(CommandCodec.toProto(Step.of(kind, new Subject("a"), id))));
+  }
+
+  private GroupAnswer ask(UnaryOperator<GroupQuestion.Builder> question) {
+    return dispatcher
+        .ask(question.apply(GroupQuestion.newBuilder().setGroup("g").setGroupId(GROUP_ID)).build())
+        .join();
+  }
+
+  private static List<String> names(Lease... leases) {
+    return Stream.of(leases).map(lease -> lease.getSubject() + "#" + lease.getId()).toList();
+  }
+
+  private static <T> T take(BlockingQueue<T> queue) {
+    try {
+      return Objects.requireNonNull(
+          queue.poll(BOUND.toSeconds(), TimeUnit.SECONDS), "nothing arrived");
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  private final class TestWorker {
+    final Worker worker;
+    final BlockingQueue<List<Lease>> runs = new LinkedBlockingQueue<>();
+    final Set<Long> lost = ConcurrentHashMap.newKeySet();
+    volatile boolean refused;
+    volatile String lastFailure = "";
+
+    private final BlockingQueue<Verdict> verdicts = new LinkedBlockingQueue<>();
+    private final BlockingQueue<Idle> idle = new LinkedBlockingQueue<>();
+    private final Link link;
+    private final AtomicLong unconfirmedBytes = new AtomicLong();
+    private int unanswered;
+
+    TestWorker(int concurrency) {
+      this(
+          Worker.newBuilder()
+              .setGroup("g")
+              .setConcurrency(concurrency)
+              .setSession(++sessions)
+              .setName("w" + sessions));
+    }
+
+    TestWorker(Worker.Builder builder) {
+      worker = builder.build();
+      link =
+          dispatcher.attach(
+              Attach.newBuilder().setGroupId(GROUP_ID).setWorker(worker).build(), this::receive);
+    }
+
+    private void receive(DispatchResponse frame) {
+      for (DispatchedRun run : frame.getRunsList()) {
+        lastFailure = run.getMessages(0).getLastFailure();
+        unconfirmedBytes.addAndGet(run.getSerializedSize());
+      }
+      frame
+          .getRunsList()
+          .forEach(
+              run ->
+                  runs.add(
+                      run.getMessagesList().stream().map(DispatchedMessage::getLease).toList()));
+      lost.addAll(frame.getLostList());
+      verdicts.addAll(frame.getVerdictsList());
+      if (frame.hasStatus()) {
+        idle.add(frame.getStatus().getIdleBecause());
+      }
+      if (frame.hasRefusal()) {
+        refused = true;
+      }
+    }
+
+    List<Lease> nextRun() {
+      return take(runs);
+    }
+
+    Lease next() {
+      List<Lease> run = nextRun();
+      assertThat(run).hasSize(1);
+      return run.get(0);
+    }
+
+    void send(Lease lease, Settlement.Action action) {
+      unanswered++;
+      link.send(
+          DispatchRequest.newBuilder()
+              .setReadBytes(unconfirmedBytes.getAndSet(0))
+              .addSettlements(
+                  Settlement.newBuilder().setLease(lease).setAction(action).setReason("because"))
+              .build());
+    }
+
+    Verdict verdict() {
+      unanswered--;
+      return take(verdicts);
+    }
+
+    Verdict settle(Lease lease, Settlement.Action action) {
+      send(lease, action);
+      return verdict();
+    }
+
+    /** Settles so many messages as done, and returns them in the order of their arrival. */
+    List<Lease> finish(int messages) {
+      List<Lease> order = new ArrayList<>();
+      while (order.size() < messages) {
+        order.add(next());
+        send(order.get(order.size() - 1), DONE);
+      }
+      while (unanswered > 0) {
+        assertThat(verdict()).isEqualTo(Verdict.SETTLED);
+      }
+      return order;
+    }
+
+    /** Waits for a new status with this reason, and requires that no run has arrived. */
+    void awaitIdle(Idle reason) {
+      idle.clear();
+      await()
+          .pollInterval(Duration.ofMillis(10))
+          .atMost(BOUND)
+          .untilAsserted(() -> assertThat(idle).contains(reason));
+      assertThat(runs).isEmpty();
+    }
+  }
+}

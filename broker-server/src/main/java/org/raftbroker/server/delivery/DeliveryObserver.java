@@ -1,7 +1,0 @@
-package org.raftbroker.server.delivery;
-
-/** Observes deliveries for metrics. Called on outbound executors; must not block. */
-public interface DeliveryObserver {
-  /** A run of messages was handed to the transport of one subscription. */
-  void onDelivered(int messages, long frameBytes);
-}

@@ -1,4 +1,0 @@
-package org.raftbroker.server.delivery;
-
-/** How far the slowest subscription, and all together, are behind their subjects' heads, in ids. */
-public record Lag(long max, long total) {}

@@ -1,9 +1,0 @@
-/**
- * Subscriptions: cursors that follow a subject at their reader's pace, and the tail of encoded
- * messages that they share. Depends on shards and messages, but not on a transport, which
- * implements {@link org.raftbroker.server.delivery.Outbound}.
- */
-@NullMarked
-package org.raftbroker.server.delivery;
-
-import org.jspecify.annotations.NullMarked;

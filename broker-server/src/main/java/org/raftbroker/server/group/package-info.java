@@ -1,8 +1,0 @@
-/**
- * Groups at any node, across all shards: a worker's stream is relayed to the leader of each shard,
- * and administration goes to the leaders that it concerns. Shard 0 says which groups exist.
- */
-@NullMarked
-package org.raftbroker.server.group;
-
-import org.jspecify.annotations.NullMarked;

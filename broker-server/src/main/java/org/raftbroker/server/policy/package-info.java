@@ -1,5 +1,0 @@
-/** Who may do what, and how much: keys, permissions and tenants as values. No I/O and no clock. */
-@NullMarked
-package org.raftbroker.server.policy;
-
-import org.jspecify.annotations.NullMarked;

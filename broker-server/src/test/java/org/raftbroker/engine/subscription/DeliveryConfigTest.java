@@ -1,0 +1,52 @@
+package org.raftbroker.engine.subscription;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.server.config.ConfigException;
+import org.raftbroker.server.config.NodeConfig;
+import org.raftbroker.server.config.SmallestNode;
+
+final class DeliveryConfigTest {
+  @TempDir private Path directory;
+
+  @Test
+  void absentKeysHaveTheDefaults() throws IOException {
+    assertThat(read("")).isEqualTo(DeliveryConfig.DEFAULT);
+  }
+
+  @Test
+  void aSubjectMayUseAQuarterOfTheTail() throws IOException {
+    DeliveryConfig config = read("delivery: {tailBytes: 64MiB}\n");
+
+    assertThat(config.tailBytes()).isEqualTo(64L << 20);
+    assertThat(config.subjectTailBytes()).isEqualTo(16L << 20);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          tailBytes        | 255KiB  | 256KiB to 16GiB
+          tailBytes        | 17GiB   | 256KiB to 16GiB
+          """)
+  void valuesOutOfBoundsAreRefusedByName(String key, String value, String bounds) {
+    assertThatThrownBy(() -> read("delivery:\n  " + key + ": " + value + "\n"))
+        .isInstanceOf(ConfigException.class)
+        .hasMessageContaining("delivery." + key + " is \"" + value + "\"")
+        .hasMessageContaining(bounds);
+  }
+
+  private DeliveryConfig read(String section) throws IOException {
+    Path file = SmallestNode.with(directory, section);
+    return NodeConfig.load(file, Map.of()).delivery();
+  }
+}

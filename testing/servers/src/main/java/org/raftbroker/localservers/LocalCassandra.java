@@ -1,0 +1,265 @@
+package org.raftbroker.localservers;
+
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * One node of Apache Cassandra 5.0 in its own process, reachable from this machine only. It runs on
+ * the caller's Java, which must be Java 17: Cassandra 5.0 does not support newer versions.
+ *
+ * <p>Any thread. If the caller does not close the server, it is killed when the caller's JVM ends.
+ */
+public final class LocalCassandra implements AutoCloseable {
+  /**
+   * A cold start takes 15 s with two free processors, and several times as long on a busy machine.
+   */
+  private static final Duration START_LIMIT = Duration.ofMinutes(4);
+
+  /** Before it stops, it writes its memory to files. */
+  private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
+
+  private static final Duration POLL = Duration.ofMillis(200);
+  private static final int SHOWN_LINES = 30;
+
+  /** A request of version 4 of the native protocol, which every Cassandra since 2.2 answers. */
+  private static final byte[] OPTIONS_REQUEST = {4, 0, 0, 0, 5, 0, 0, 0, 0};
+
+  private static final int SUPPORTED_RESPONSE = 6;
+
+  private final CassandraSettings settings;
+  private final Process process;
+  private final Path log;
+  private final Thread killAtExit;
+
+  private LocalCassandra(CassandraSettings settings, Process process, Path log) {
+    this.settings = settings;
+    this.process = process;
+    this.log = log;
+    this.killAtExit = new Thread(process::destroyForcibly, "kill-cassandra-" + process.pid());
+  }
+
+  /**
+   * Starts a server and waits until it answers.
+   *
+   * @throws IllegalStateException if its libraries are missing, a port is in use, or it does not
+   *     start; the message has the end of its log
+   */
+  public static LocalCassandra start(CassandraSettings settings) {
+    Path libraries = libraries();
+    requireFree(settings.cqlPort());
+    requireFree(settings.storagePort());
+    CassandraFiles files = new CassandraFiles(settings);
+    LocalCassandra server;
+    try {
+      Path arguments = files.write(libraries);
+      Process process =
+          new ProcessBuilder(
+                  Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                  "@" + arguments)
+              .directory(settings.directory().toFile())
+              .redirectErrorStream(true)
+              .redirectOutput(ProcessBuilder.Redirect.appendTo(files.log().toFile()))
+              .start();
+      process.getOutputStream().close();
+      server = new LocalCassandra(settings, process, files.log());
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot start Cassandra in " + settings.directory(), e);
+    }
+    Runtime.getRuntime().addShutdownHook(server.killAtExit);
+    server.awaitAnswer();
+    return server;
+  }
+
+  /** Returns {@code host:port}, as clients expect it. */
+  public String contactPoint() {
+    return "127.0.0.1:" + settings.cqlPort();
+  }
+
+  public long pid() {
+    return process.pid();
+  }
+
+  /** Returns the file with everything it has printed since its first start in this directory. */
+  public Path log() {
+    return log;
+  }
+
+  /** Stops the server. Kills it if it does not stop in time. */
+  @Override
+  public void close() {
+    process.destroy();
+    try {
+      if (!process.waitFor(STOP_LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
+        process.destroyForcibly().waitFor();
+      }
+    } catch (InterruptedException e) {
+      process.destroyForcibly();
+      Thread.currentThread().interrupt();
+    }
+    leave();
+  }
+
+  /** Lets the server run on after the end of this JVM. */
+  private void leave() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(killAtExit);
+    } catch (IllegalStateException e) {
+      // This JVM is ending, and the hook is running or has run.
+    }
+  }
+
+  private void awaitAnswer() {
+    long deadline = System.nanoTime() + START_LIMIT.toNanos();
+    try {
+      while (!answers()) {
+        if (process.waitFor(POLL.toMillis(), TimeUnit.MILLISECONDS)) {
+          leave();
+          throw new IllegalStateException(
+              "Cassandra ended with exit code " + process.exitValue() + " at its start" + logEnd());
+        }
+        if (System.nanoTime() - deadline > 0) {
+          String end = logEnd();
+          close();
+          throw new IllegalStateException(
+              "Cassandra did not answer at "
+                  + contactPoint()
+                  + " within "
+                  + START_LIMIT.toSeconds()
+                  + " s"
+                  + end);
+        }
+      }
+    } catch (InterruptedException e) {
+      process.destroyForcibly();
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException("interrupted while Cassandra started", e);
+    }
+  }
+
+  private boolean answers() {
+    try (Socket socket = new Socket()) {
+      int limitMillis = (int) Duration.ofSeconds(2).toMillis();
+      socket.connect(
+          new InetSocketAddress(InetAddress.getLoopbackAddress(), settings.cqlPort()), limitMillis);
+      socket.setSoTimeout(limitMillis);
+      socket.getOutputStream().write(OPTIONS_REQUEST);
+      byte[] header = new byte[OPTIONS_REQUEST.length];
+      new DataInputStream(socket.getInputStream()).readFully(header);
+      return header[4] == SUPPORTED_RESPONSE;
+    } catch (IOException e) {
+      return false; // not yet
+    }
+  }
+
+  private String logEnd() {
+    Deque<String> end = new ArrayDeque<>();
+    try {
+      // The log quotes what clients sent, which may not be valid UTF-8.
+      for (String line : Files.readAllLines(log, StandardCharsets.ISO_8859_1)) {
+        end.add(line);
+        if (end.size() > SHOWN_LINES) {
+          end.remove();
+        }
+      }
+    } catch (IOException e) {
+      return "; its log " + log + " cannot be read: " + e.getMessage();
+    }
+    return "; the end of " + log + ":\n  " + String.join("\n  ", end);
+  }
+
+  private static void requireFree(int port) {
+    try (ServerSocket probe = new ServerSocket()) {
+      probe.setReuseAddress(true);
+      probe.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+    } catch (IOException e) {
+      throw new IllegalStateException(
+          "Cassandra cannot use port "
+              + port
+              + " of 127.0.0.1; stop what uses it, or choose another",
+          e);
+    }
+  }
+
+  /**
+   * Returns the directory in which the build puts Cassandra's libraries, next to this module's
+   * classes.
+   */
+  private static Path libraries() {
+    Path classes;
+    try {
+      classes =
+          Path.of(LocalCassandra.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+    } catch (URISyntaxException e) {
+      throw new IllegalStateException("cannot tell where the classes of this module are", e);
+    }
+    // From target/classes or target/test-servers.jar, in the module's directory.
+    Path libraries = classes.resolve("../../cassandra/target/lib").normalize();
+    if (!Files.isDirectory(libraries)) {
+      throw new IllegalStateException(
+          "the libraries of Cassandra are not in "
+              + libraries
+              + "; run: mvn -pl testing/servers -am package");
+    }
+    return libraries;
+  }
+
+  /**
+   * Runs a server from a script; {@code --help} explains how.
+   *
+   * <p>Exits with code 0 if the server runs detached, 143 after SIGTERM, as usual with Java, 1 if
+   * the server did not start or ended unexpectedly, and 2 if an argument is wrong.
+   */
+  public static void main(String[] arguments) {
+    System.exit(run(arguments, System.out, System.err));
+  }
+
+  static int run(String[] arguments, PrintStream out, PrintStream err) {
+    LocalCassandraCall call;
+    try {
+      call = LocalCassandraCall.parse(arguments);
+    } catch (IllegalArgumentException e) {
+      err.println("cassandra: " + e.getMessage());
+      err.print(LocalCassandraCall.USAGE);
+      return 2;
+    }
+    if (call.help()) {
+      out.print(LocalCassandraCall.USAGE);
+      return 0;
+    }
+    LocalCassandra server;
+    try {
+      server = start(call.settings());
+    } catch (IllegalStateException | UncheckedIOException e) {
+      err.println("cassandra: " + e.getMessage());
+      return 1;
+    }
+    out.println(
+        "ready at " + server.contactPoint() + " pid=" + server.pid() + " log=" + server.log());
+    out.flush();
+    server.leave();
+    if (call.detach()) {
+      return 0;
+    }
+    Runtime.getRuntime().addShutdownHook(new Thread(server::close, "stop-cassandra"));
+    try {
+      err.println("cassandra: ended with exit code " + server.process.waitFor());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return 1;
+  }
+}

@@ -1,0 +1,88 @@
+package org.raftbroker.testservers;
+
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.raftbroker.localservers.CassandraSettings;
+import org.testcontainers.DockerClientFactory;
+
+/**
+ * Starts database servers for tests. By default they are processes on this machine. If the
+ * environment variable RAFTBROKER_TEST_SERVERS is {@code containers}, the same versions run in
+ * Docker containers on this machine.
+ */
+public final class TestServers {
+  private static final String VARIABLE = "RAFTBROKER_TEST_SERVERS";
+
+  /** The newest Java that Cassandra 5.0 supports, and the oldest that RaftBroker supports. */
+  private static final int JAVA_OF_CASSANDRA = 17;
+
+  private TestServers() {}
+
+  /**
+   * Starts a PostgreSQL with the user, password and database {@code raftbroker}. The superuser
+   * {@code postgres} has the same password.
+   *
+   * @param directory for a local process; a server that an earlier run has left there is killed
+   *     first
+   */
+  public static TestServer postgres(Path directory) {
+    return inContainers() ? ServerContainer.postgres() : PostgresProcess.start(directory);
+  }
+
+  /**
+   * Starts a Cassandra without passwords, with the datacenter {@code datacenter1}.
+   *
+   * @param directory for a local process
+   */
+  public static TestServer cassandra(Path directory) {
+    return inContainers()
+        ? ServerContainer.cassandra()
+        : CassandraProcess.start(CassandraSettings.onFreePorts(directory));
+  }
+
+  /**
+   * Starts a Cassandra like {@link #cassandra}, but clients must log in as {@code cassandra} with
+   * the password {@code cassandra}.
+   */
+  public static TestServer cassandraWithPasswords(Path directory) {
+    return inContainers()
+        ? ServerContainer.cassandraWithPasswords()
+        : CassandraProcess.start(CassandraSettings.onFreePorts(directory).withPasswords());
+  }
+
+  /** Called by {@link NeedsPostgres}. */
+  static boolean havePostgres(ExtensionContext test) {
+    return !inContainers() || haveDocker(test);
+  }
+
+  /** Called by {@link NeedsCassandra}. */
+  static boolean haveCassandra(ExtensionContext test) {
+    return inContainers() ? haveDocker(test) : Runtime.version().feature() == JAVA_OF_CASSANDRA;
+  }
+
+  private static boolean haveDocker(ExtensionContext test) {
+    boolean there = DockerClientFactory.instance().isDockerAvailable();
+    if (!there) {
+      // Print it, because few people read the test report of a successful build.
+      System.err.printf(
+          "!!! skipped: %s needs Docker, because %s is containers%n",
+          test.getDisplayName(), VARIABLE);
+    }
+    return there;
+  }
+
+  private static boolean inContainers() {
+    return inContainers(System.getenv(VARIABLE));
+  }
+
+  static boolean inContainers(@Nullable String asked) {
+    return switch (asked == null ? "" : asked) {
+      case "", "local" -> false;
+      case "containers" -> true;
+      default ->
+          throw new IllegalStateException(
+              VARIABLE + " is \"" + asked + "\"; must be local (the default) or containers");
+    };
+  }
+}

@@ -1,0 +1,48 @@
+package org.raftbroker.systemtests.comparison;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.raftbroker.systemtests.cluster.ServerProgram;
+
+/** Installs servers of other systems, once for each checkout. */
+final class Programs {
+  private static final Path SYSTEM_TESTS =
+      ServerProgram.launcher().resolveSibling("../testing/system").normalize();
+  private static final Duration INSTALL_BOUND = Duration.ofMinutes(10);
+
+  private Programs() {}
+
+  static Path path(String inSystemTests) {
+    return SYSTEM_TESTS.resolve(inSystemTests);
+  }
+
+  /**
+   * Runs a command unless its result exists.
+   *
+   * @return whether the result exists now; if not, the command has printed why
+   */
+  static boolean install(Path result, Map<String, String> environment, List<String> command)
+      throws InterruptedException {
+    if (Files.exists(result)) {
+      return true;
+    }
+    System.err.println(String.join(" ", command));
+    try {
+      ProcessBuilder builder = new ProcessBuilder(command).inheritIO();
+      builder.environment().putAll(environment);
+      Process process = builder.start();
+      if (!process.waitFor(INSTALL_BOUND.toSeconds(), TimeUnit.SECONDS)) {
+        process.destroyForcibly();
+        System.err.println("ended after " + INSTALL_BOUND.toMinutes() + " minutes");
+      }
+    } catch (IOException notInstalled) {
+      System.err.println(notInstalled.getMessage());
+    }
+    return Files.exists(result);
+  }
+}

@@ -1,0 +1,93 @@
+package org.raftbroker.systemtests.comparison;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** The results in Markdown: a table, and the conditions of the measurement. */
+public final class Table {
+  private static final String BEGIN = "<!-- written by testing/compare -->\n";
+  private static final String END = "<!-- end of what testing/compare writes -->\n";
+
+  private Table() {}
+
+  /** Replaces the table between the two comments that mark its place in a page. */
+  public static String replace(String page, String table) {
+    int begin = page.indexOf(BEGIN);
+    int end = page.indexOf(END);
+    if (begin < 0 || end < begin) {
+      throw new IllegalArgumentException("the page has no place for the table: " + BEGIN + END);
+    }
+    return page.substring(0, begin + BEGIN.length()) + "\n" + table + "\n" + page.substring(end);
+  }
+
+  public static String markdown(Results results) {
+    List<Contender> contenders = results.contenders();
+    StringBuilder text = new StringBuilder();
+    line(
+        text,
+        "",
+        contenders,
+        c -> c.system + " " + results.of(c).get(0).version(),
+        "RaftBroker : NATS with fsync");
+    text.append("| --- |").append(" --: |".repeat(contenders.size() + 1)).append('\n');
+    line(text, "settings", contenders, c -> c.settings, "");
+    line(text, "an acknowledged message is", contenders, c -> c.acknowledged, "");
+    for (Row row : Row.values()) {
+      var ratio = results.ratio(row);
+      line(
+          text,
+          row.title,
+          contenders,
+          c -> row.show(results.median(c, row)),
+          ratio.isPresent() ? ratio(ratio.getAsDouble()) : "");
+    }
+    line(text, "rounds", contenders, c -> Integer.toString(results.of(c).size()), "");
+    return text.append('\n').append(conditions(results)).toString();
+  }
+
+  /** Formats a ratio with two significant digits. */
+  static String ratio(double ratio) {
+    return String.format(Locale.ROOT, ratio < 0.1 ? "%.3f" : ratio < 10 ? "%.2f" : "%.0f", ratio);
+  }
+
+  private static String conditions(Results results) {
+    Turn last = results.turns().get(results.turns().size() - 1);
+    String missing =
+        Arrays.stream(Contender.values())
+            .filter(contender -> !results.contenders().contains(contender))
+            .map(contender -> contender.system + " with " + contender.settings)
+            .collect(Collectors.joining(", "));
+    return String.format(
+        Locale.ROOT,
+        """
+        Medians of all rounds, %s. Three servers and the load shared %d processors and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
+        Each system was under load for %d s before each row was measured for %d s. The last column says how many times as good RaftBroker is:
+        **below 1 it loses**.%s
+        """,
+        results.turns().stream()
+            .map(Turn::date)
+            .distinct()
+            .sorted()
+            .collect(Collectors.joining(", ")),
+        last.processors(),
+        last.memoryGib(),
+        Results.median(results.turns().stream().mapToDouble(Turn::fsyncMillis).toArray()),
+        last.warmUpSeconds(),
+        last.seconds(),
+        missing.isEmpty() ? "" : " Not measured: " + missing + ".");
+  }
+
+  private static void line(
+      StringBuilder text,
+      String title,
+      List<Contender> contenders,
+      Function<Contender, String> cell,
+      String last) {
+    text.append("| ").append(title).append(" |");
+    contenders.forEach(contender -> text.append(' ').append(cell.apply(contender)).append(" |"));
+    text.append(' ').append(last).append(" |\n");
+  }
+}

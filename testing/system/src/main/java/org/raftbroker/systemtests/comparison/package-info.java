@@ -1,0 +1,10 @@
+/**
+ * Measures RaftBroker and other brokers for {@code testing/compare}. A {@code Contender} starts
+ * three servers ({@code Servers}), a {@code Load} publishes through the system's own client, and a
+ * {@code Turn} has the figures. {@code Results} computes the medians of many turns, which {@code
+ * Table} and {@code Chart} show.
+ */
+@NullMarked
+package org.raftbroker.systemtests.comparison;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,99 @@
+package org.raftbroker.systemtests.comparison;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ResultsTest {
+  private static final Results TWO_SYSTEMS =
+      new Results(
+          List.of(
+              turn(Contender.RAFTBROKER, 10),
+              turn(Contender.NATS, 40),
+              turn(Contender.RAFTBROKER, 90),
+              turn(Contender.RAFTBROKER, 20)));
+
+  @TempDir private Path directory;
+
+  @Test
+  void theMedianIsTheMiddleOneOrBetweenTheMiddleTwo() {
+    assertThat(Results.median(3, 100, 1)).isEqualTo(3);
+    assertThat(Results.median(4, 100, 1, 2)).isEqualTo(3);
+  }
+
+  @Test
+  void aRatioIsBelowOneWhereRaftBrokerLoses() {
+    assertThat(TWO_SYSTEMS.ratio(Row.OUTSTANDING_4096)).hasValue(0.5);
+    assertThat(TWO_SYSTEMS.ratio(Row.LATENCY)).hasValue(2);
+  }
+
+  @Test
+  void theTableHasASystemInEachColumnAndSaysWhichAreMissing() {
+    assertThat(Table.markdown(TWO_SYSTEMS))
+        .contains("|  | RaftBroker 1.0 | NATS JetStream 1.0 | RaftBroker : NATS with fsync |\n")
+        .contains("| publish, 4,096 outstanding | 20/s | 40/s | 0.50 |\n")
+        .contains("| publish, 1 outstanding, p50 | 20.0 ms | 40.0 ms | 2.00 |\n")
+        .contains("| rounds | 3 | 1 |  |\n")
+        .contains(
+            "Not measured: NATS JetStream with default settings, Kafka with default settings.");
+  }
+
+  @Test
+  void aNewTableTakesThePlaceOfTheOldOneAndNothingElse() {
+    String page =
+        """
+        before
+        <!-- written by testing/compare -->
+        old
+        <!-- end of what testing/compare writes -->
+        after
+        """;
+
+    String replaced = Table.replace(page, "new\n");
+
+    assertThat(replaced).isEqualTo(page.replace("old\n", "\nnew\n\n"));
+    assertThat(Table.replace(replaced, "new\n")).isEqualTo(replaced);
+  }
+
+  @Test
+  void barsOfLossesAndWinsAreAsLongAsEachOther() {
+    String chart = Chart.svg(TWO_SYSTEMS);
+
+    assertThat(chart)
+        .contains("<rect class=\"worse\" x=\"450.0\" y=\"70\" width=\"170.0\"")
+        .contains("<rect class=\"better\" x=\"620.0\" y=\"160\" width=\"170.0\"");
+  }
+
+  @Test
+  void withoutNatsThereIsNoRatioAndNoChart() {
+    Results alone = new Results(List.of(turn(Contender.RAFTBROKER, 1)));
+
+    assertThat(alone.ratio(Row.LATENCY)).isEmpty();
+    assertThat(Table.markdown(alone)).contains("| publish, 4,096 outstanding | 1/s |  |\n");
+    assertThatThrownBy(() -> Chart.svg(alone)).hasMessage("RaftBroker or NATS was not measured");
+  }
+
+  @Test
+  void whatIsWrittenIsReadAgain() throws IOException {
+    Path file = directory.resolve("results.jsonl");
+
+    TWO_SYSTEMS.write(file);
+
+    assertThat(Results.read(file)).isEqualTo(TWO_SYSTEMS);
+  }
+
+  /** Returns a turn in which all figures are the same. */
+  private static Turn turn(Contender contender, double figure) {
+    Map<Row, Double> figures = new EnumMap<>(Row.class);
+    Arrays.stream(Row.values()).forEach(row -> figures.put(row, figure));
+    return new Turn(contender, "1.0", "2026-12-18", 2, 24, 0.25, 15, 10, figures);
+  }
+}
