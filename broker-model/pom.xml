@@ -29,6 +29,10 @@
       <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-pkitesting</artifactId>
       <scope>test</scope>
@@ -60,6 +64,7 @@
               <!-- Maven resolves this jar even if it compiles no tests. -->
               <skip>false</skip>
               <includes>
+                <include>**/ClockedScheduler.class</include>
                 <include>**/MapSection.class</include>
                 <include>**/RandomMessages.class</include>
                 <include>**/SelfSigned.class</include>

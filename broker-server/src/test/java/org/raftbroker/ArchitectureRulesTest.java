@@ -38,6 +38,19 @@ final class ArchitectureRulesTest {
 
   static {
     wrong("message", "message", "org.raftbroker.storage.ShardReader reader;");
+    wrong("time", "time", "org.raftbroker.raft.Shard shard;");
+    for (String escape :
+        List.of(
+            "System.nanoTime()",
+            "java.time.Instant.now()",
+            "new Thread()",
+            "java.util.concurrent.ThreadLocalRandom.current()",
+            "java.util.concurrent.CompletableFuture.runAsync(() -> {})",
+            "new java.util.concurrent.CompletableFuture<>().orTimeout(1, null)",
+            "(java.util.function.LongSupplier) System::nanoTime")) {
+      wrong(
+          "onlyTheSchedulerHasClocksAndThreads", "engine.queue", "Object escape = " + escape + ";");
+    }
     wrong("config", "config", "org.slf4j.Logger log;");
     wrong("group", "group", "org.raftbroker.storage.ShardReader reader;");
     wrong("tls", "tls", "io.grpc.Status status;");
@@ -115,9 +128,11 @@ final class ArchitectureRulesTest {
                     () -> {
                       JavaClasses wrong = compiled(entry.getKey(), entry.getValue());
 
-                      boolean violated = rule(entry.getKey()).evaluate(wrong).hasViolation();
+                      List<String> violations =
+                          rule(entry.getKey()).evaluate(wrong).getFailureReport().getDetails();
 
-                      assertThat(violated).as("refused: %s", entry.getValue()).isTrue();
+                      assertThat(String.join("\n", violations))
+                          .contains(entry.getValue().stream().map(Wrong::className).toList());
                     }));
   }
 

@@ -1,11 +1,13 @@
 package org.raftbroker;
 
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
@@ -49,6 +51,8 @@ final class ArchitectureTest {
   @ArchTest static final ArchRule group = mayKnow("group", PROTOBUF, ADMIN_CONTRACT, LOG_FORMAT);
 
   @ArchTest static final ArchRule config = mayKnow("config");
+
+  @ArchTest static final ArchRule time = mayKnow("time", LOGGING);
 
   @ArchTest static final ArchRule tls = mayKnow("tls", "javax.net.ssl..");
 
@@ -154,6 +158,42 @@ final class ArchitectureTest {
           .callMethod(System.class, "nanoTime")
           .orShould()
           .callMethod(Math.class, "random");
+
+  /**
+   * The simulator can replay only code that takes time, threads and randomness from its scheduler.
+   */
+  @ArchTest
+  static final ArchRule onlyTheSchedulerHasClocksAndThreads =
+      noClasses()
+          .that()
+          .resideInAnyPackage(
+              ours("engine.."),
+              ours("raft"),
+              ours("raft.apply"),
+              ours("raft.command"),
+              ours("raft.placement"),
+              ours("group"),
+              ours("message"))
+          .should()
+          .dependOnClassesThat()
+          .haveNameMatching(
+              "java\\.lang\\.Thread|java\\.time\\.Clock|java\\.util\\.(Timer|UUID|(Splittable)?Random)|java\\.security\\.SecureRandom"
+                  + "|java\\.util\\.concurrent\\.(Executors|\\w*(ExecutorService|PoolExecutor|Pool|Random)|locks\\.LockSupport)|.*SystemScheduler")
+          .orShould()
+          .accessTargetWhere(
+              describe(
+                  "is a clock, a hidden timer or the common pool",
+                  ArchitectureTest::escapesTheScheduler));
+
+  private static boolean escapesTheScheduler(JavaAccess<?> access) {
+    String target = access.getTarget().getFullName();
+    return target.matches(
+            "java\\.lang\\.(System\\.(nanoTime|currentTimeMillis)|Math\\.random)\\(.*")
+        || target.matches("java\\.time\\.\\w+\\.(now|system)\\(.*")
+        || target.matches(
+            "java\\..*\\.(orTimeout|completeOnTimeout|delayedExecutor|sleep|parallel(Stream)?)\\(.*")
+        || (target.matches("java\\..*Async\\(.*") && !target.endsWith("Executor)"));
+  }
 
   /** An entry only reads the view. Readers are for other packages. */
   @ArchTest
@@ -508,6 +548,7 @@ final class ArchitectureTest {
                       "group",
                       "config",
                       "tls",
+                      "time",
                       "storage",
                       "storage.rocksdb",
                       "storage.postgres",
@@ -563,8 +604,8 @@ final class ArchitectureTest {
   }
 
   /**
-   * Every package may know Java, the vocabulary, the configuration reader, certificates and the
-   * nullness annotations.
+   * Every package may know Java, the vocabulary, the configuration reader, certificates, the
+   * scheduler and the nullness annotations.
    */
   private static ArchRule mayKnow(String name, String... known) {
     String[] all =
@@ -575,6 +616,7 @@ final class ArchitectureTest {
                     ours("message"),
                     ours("config"),
                     ours("tls"),
+                    ours("time"),
                     ours(name)),
                 Stream.of(known))
             .toArray(String[]::new);

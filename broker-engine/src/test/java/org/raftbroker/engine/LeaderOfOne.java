@@ -14,7 +14,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -46,6 +45,8 @@ import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 
 /**
  * A {@link ReplicatedShard} that this node leads alone: the real store, rules and group commit,
@@ -65,7 +66,7 @@ public final class LeaderOfOne
 
   private final RocksStores stores;
   private final RocksShardStore store;
-  private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+  public final Scheduler timer = SystemScheduler.create("timer", 1);
   private final ExecutorService applyThread = Executors.newSingleThreadExecutor();
   private final AtomicLong aheadMillis = new AtomicLong();
   private final AtomicLong term = new AtomicLong(1);
@@ -247,7 +248,7 @@ public final class LeaderOfOne
 
   @Override
   public void close() {
-    timer.shutdownNow();
+    timer.close();
     applyThread.shutdownNow();
     store.close();
     stores.close();

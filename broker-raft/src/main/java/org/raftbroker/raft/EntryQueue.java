@@ -6,7 +6,7 @@ import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
@@ -38,7 +38,7 @@ final class EntryQueue {
     this.log = log;
     this.shared = shared;
     this.maxEntryBytes = shared.groupCommit().maxBatchBytes();
-    this.linger = new Linger(System::nanoTime, shared.timer(), this::proposeWaiting);
+    this.linger = new Linger(shared.timer(), this::proposeWaiting);
   }
 
   /**
@@ -62,19 +62,19 @@ final class EntryQueue {
     return added.outcome;
   }
 
-  /** Follows an entry; if that has its outcomes already, on another thread. */
+  /** Follows an entry; if that has its outcomes before this method returns, on another thread. */
   private void followElsewhere(Proposed proposed) {
-    AtomicReference<@Nullable Thread> caller = new AtomicReference<>(Thread.currentThread());
+    AtomicBoolean hasReturned = new AtomicBoolean();
     var unused =
         proposed.outcomes.whenComplete(
             (outcomes, failure) -> {
-              if (Thread.currentThread().equals(caller.get())) {
-                shared.timer().execute(() -> finish(proposed, outcomes, failure));
-              } else {
+              if (hasReturned.get()) {
                 finish(proposed, outcomes, failure);
+              } else {
+                shared.timer().execute(() -> finish(proposed, outcomes, failure));
               }
             });
-    caller.set(null);
+    hasReturned.set(true);
   }
 
   /**
@@ -93,7 +93,7 @@ final class EntryQueue {
       proposed.add(
           new Proposed(
               entry,
-              System.nanoTime(),
+              shared.timer().nanoTime(),
               log.append(entry.stream().map(Waiting::submission).toList())));
     }
     return proposed;
@@ -148,7 +148,7 @@ final class EntryQueue {
 
   private void observe(Proposed done) {
     int bytes = done.entry.stream().mapToInt(Waiting::bytes).sum();
-    long nanos = System.nanoTime() - done.startNanos;
+    long nanos = shared.timer().nanoTime() - done.startNanos;
     shared.observer().onCommitted(shard, messages(done.entry), bytes, nanos);
   }
 

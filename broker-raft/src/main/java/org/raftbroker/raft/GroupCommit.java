@@ -1,11 +1,11 @@
 package org.raftbroker.raft;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
@@ -18,6 +18,7 @@ import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Collects the requests that this node receives for one shard into submissions, and sends each to
@@ -44,11 +45,12 @@ final class GroupCommit {
 
   private static final long FIRST_RETRY_MILLIS = 5;
   private static final long MAX_RETRY_MILLIS = 100;
-  private static final long TICK_MILLIS = 50;
+  private static final Duration TICK = Duration.ofMillis(50);
 
   private final int shard;
   private final ReplicatedShard.Shared shared;
   private final GroupCommitConfig config;
+  private final Scheduler timer;
   private final LeaderSearch leaders;
   private final EntryQueue entries;
 
@@ -58,9 +60,9 @@ final class GroupCommit {
   private int queuedMessages;
   private long queuedBytes;
   private long pendingBytes;
-  private long origin = newOrigin();
+  private long origin;
   private long nextSequence = 1;
-  private long lastSentNanos = System.nanoTime();
+  private long lastSentNanos;
   private long retryMillis = FIRST_RETRY_MILLIS;
   private boolean retrying;
   private boolean ticking;
@@ -72,7 +74,10 @@ final class GroupCommit {
     this.config = shared.groupCommit();
     this.leaders = leaders;
     this.entries = entries;
-    this.linger = new Linger(System::nanoTime, shared.timer(), this::sendWaiting);
+    this.timer = shared.timer();
+    this.linger = new Linger(timer, this::sendWaiting);
+    this.origin = newOrigin();
+    this.lastSentNanos = timer.nanoTime();
   }
 
   CompletableFuture<Outcome> publish(List<NewMessage> messages) {
@@ -99,7 +104,7 @@ final class GroupCommit {
   }
 
   private long deadline() {
-    return System.nanoTime() + config.commitTimeout().toNanos();
+    return timer.nanoTime() + config.commitTimeout().toNanos();
   }
 
   private CompletableFuture<Outcome> add(List<Request> parts) {
@@ -172,7 +177,7 @@ final class GroupCommit {
     if (queue.isEmpty() || (flights.isEmpty() && linger.goesOn(queuedMessages, queuedBytes))) {
       return List.of();
     }
-    long now = System.nanoTime();
+    long now = timer.nanoTime();
     if (flights.isEmpty() && now - lastSentNanos > ORIGIN_IDLE_NANOS) {
       origin = newOrigin();
       nextSequence = 1;
@@ -180,7 +185,7 @@ final class GroupCommit {
     lastSentNanos = now;
     List<Attempt> attempts = new ArrayList<>(1);
     while (!queue.isEmpty() && (flights.isEmpty() || mayFillAnotherFlight())) {
-      Flight flight = new Flight(takeBatch());
+      Flight flight = new Flight(takeBatch(), now);
       flights.add(flight);
       if (flights.size() > 1 && !flights.peek().underWay) {
         break; // earlier ones wait for a retry, which will send this one as well
@@ -327,7 +332,7 @@ final class GroupCommit {
     List<Attempt> attempts = new ArrayList<>();
     for (Flight flight : refused) {
       pendingBytes += flight.batch.bytes;
-      Flight again = new Flight(flight.batch.named(origin, nextSequence++));
+      Flight again = new Flight(flight.batch.named(origin, nextSequence++), timer.nanoTime());
       flights.add(again);
       attempt(again, attempts);
     }
@@ -337,7 +342,7 @@ final class GroupCommit {
   private void retryLater() {
     if (!retrying) {
       retrying = true;
-      var unused = shared.timer().schedule(this::retry, retryMillis, TimeUnit.MILLISECONDS);
+      timer.schedule(Duration.ofMillis(retryMillis), this::retry);
       retryMillis = Math.min(2 * retryMillis, MAX_RETRY_MILLIS);
     }
   }
@@ -360,7 +365,7 @@ final class GroupCommit {
   private void tickLater() {
     if (!ticking && (!queue.isEmpty() || !flights.isEmpty())) {
       ticking = true;
-      var unused = shared.timer().schedule(this::tick, TICK_MILLIS, TimeUnit.MILLISECONDS);
+      timer.schedule(TICK, this::tick);
     }
   }
 
@@ -371,7 +376,7 @@ final class GroupCommit {
     BrokerException reason;
     synchronized (this) {
       ticking = false;
-      long now = System.nanoTime();
+      long now = timer.nanoTime();
       boolean leaderless = leaders.leaderlessMillis() > shared.leaderlessPatienceMillis();
       reason = leaderless ? leaderless() : timedOut();
       Flight oldest = flights.peek();
@@ -424,8 +429,8 @@ final class GroupCommit {
     return givenUp;
   }
 
-  private static long newOrigin() {
-    return ThreadLocalRandom.current().nextLong() | 1; // never NO_ORIGIN, which is 0
+  private long newOrigin() {
+    return timer.random().nextLong() | 1; // never NO_ORIGIN, which is 0
   }
 
   /** Accepts no new requests, and completes when all earlier ones are answered. */
@@ -480,10 +485,11 @@ final class GroupCommit {
     int attempts;
     @Nullable String sentTo;
     @Nullable Outcome outcome;
-    final long startNanos = System.nanoTime();
+    final long startNanos;
 
-    Flight(Batch batch) {
+    Flight(Batch batch, long startNanos) {
       this.batch = batch;
+      this.startNanos = startNanos;
     }
   }
 

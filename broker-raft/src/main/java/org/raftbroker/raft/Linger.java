@@ -1,8 +1,8 @@
 package org.raftbroker.raft;
 
-import java.util.concurrent.ScheduledExecutorService;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
+import org.raftbroker.time.Scheduler;
 
 /**
  * How long messages wait for others that could share their log entry. An entry costs about the same
@@ -19,8 +19,7 @@ final class Linger {
 
   private static final long MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  private final LongSupplier nanoTime;
-  private final ScheduledExecutorService timer;
+  private final Scheduler timer;
   private final Runnable sendWaiting;
   private int expectedMessages;
   private long endNanos;
@@ -30,36 +29,33 @@ final class Linger {
    * @param nanoTime {@link System#nanoTime}
    * @param sendWaiting called by the timer, without the owner's lock, when the time is over
    */
-  Linger(LongSupplier nanoTime, ScheduledExecutorService timer, Runnable sendWaiting) {
-    this.nanoTime = nanoTime;
-    this.endNanos = nanoTime.getAsLong();
+  Linger(Scheduler timer, Runnable sendWaiting) {
+    this.endNanos = timer.nanoTime();
     this.timer = timer;
     this.sendWaiting = sendWaiting;
   }
 
   /** Messages that were sent at {@code sentNanos} are answered, while others wait. */
   void answered(int messages, int waitingMessages, long sentNanos) {
-    long now = nanoTime.getAsLong();
+    long now = timer.nanoTime();
     expectedMessages = messages + waitingMessages;
     endNanos = now + Math.min(now - sentNanos, MAX_NANOS);
   }
 
   /** Returns whether the waiting messages should wait for more. */
   boolean goesOn(int waitingMessages, long waitingBytes) {
-    long left = endNanos - nanoTime.getAsLong();
+    long left = endNanos - timer.nanoTime();
     if (waitingMessages >= expectedMessages || waitingBytes >= ENOUGH_BYTES || left <= 0) {
       return false;
     }
     if (!scheduled) {
       scheduled = true;
-      var unused =
-          timer.schedule(
-              () -> {
-                scheduled = false;
-                sendWaiting.run();
-              },
-              left,
-              TimeUnit.NANOSECONDS);
+      timer.schedule(
+          Duration.ofNanos(left),
+          () -> {
+            scheduled = false;
+            sendWaiting.run();
+          });
     }
     return true;
   }

@@ -1,5 +1,6 @@
 package org.raftbroker.raft;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -42,10 +43,11 @@ final class LocalReplica implements ShardQueries {
         new ReadBarriers(
             shared.timer(),
             () ->
-                index
-                    .find()
-                    .thenCompose(log::applied)
-                    .orTimeout(shared.leaderlessPatienceMillis(), TimeUnit.MILLISECONDS));
+                shared
+                    .timer()
+                    .within(
+                        Duration.ofMillis(shared.leaderlessPatienceMillis()),
+                        index.find().thenCompose(log::applied)));
   }
 
   @Override
@@ -323,7 +325,7 @@ final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<Void> readBarrier() {
     long patienceNanos = TimeUnit.MILLISECONDS.toNanos(shared.leaderlessPatienceMillis());
-    return barrierBy(System.nanoTime() + patienceNanos);
+    return barrierBy(shared.timer().nanoTime() + patienceNanos);
   }
 
   private CompletableFuture<Void> barrierBy(long deadlineNanos) {
@@ -331,9 +333,11 @@ final class LocalReplica implements ShardQueries {
         .await()
         .exceptionallyCompose(
             failure ->
-                log.problem() != null || System.nanoTime() - deadlineNanos > 0
+                log.problem() != null || shared.timer().nanoTime() - deadlineNanos > 0
                     ? CompletableFuture.failedFuture(noAnswer())
-                    : OtherReplicas.pause(shared.timer())
+                    : shared
+                        .timer()
+                        .after(OtherReplicas.PAUSE)
                         .thenCompose(paused -> barrierBy(deadlineNanos)));
   }
 

@@ -1,10 +1,9 @@
 package org.raftbroker.raft;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +18,7 @@ import org.raftbroker.message.Reason;
  */
 final class OtherReplicas {
   /** An election takes a few of these pauses. */
-  private static final long PAUSE_MILLIS = 50;
+  static final Duration PAUSE = Duration.ofMillis(50);
 
   private final int shard;
   private final ReplicatedShard.Shared shared;
@@ -61,7 +60,8 @@ final class OtherReplicas {
 
     // No new round begins after this time; the last question may end later.
     private final long deadlineNanos =
-        System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(shared.leaderlessPatienceMillis());
+        shared.timer().nanoTime()
+            + TimeUnit.MILLISECONDS.toNanos(shared.leaderlessPatienceMillis());
 
     private List<String> left = inTurn();
     private @Nullable Throwable lastFailure;
@@ -72,9 +72,9 @@ final class OtherReplicas {
 
     CompletableFuture<T> askNext() {
       if (left.isEmpty()) {
-        return System.nanoTime() - deadlineNanos > 0
+        return shared.timer().nanoTime() - deadlineNanos > 0
             ? CompletableFuture.failedFuture(noAnswer())
-            : pause(shared.timer()).thenCompose(over -> startOver());
+            : shared.timer().after(PAUSE).thenCompose(over -> startOver());
       }
       String member = left.get(0);
       left = left.subList(1, left.size());
@@ -124,19 +124,6 @@ final class OtherReplicas {
               shared.directory().replicas(shard),
               last == null ? "" : ", last failure: " + last.getMessage()));
     }
-  }
-
-  /** Completes after a pause, or fails because this node is shutting down. */
-  static CompletableFuture<Void> pause(ScheduledExecutorService timer) {
-    CompletableFuture<Void> over = new CompletableFuture<>();
-    try {
-      var unused = timer.schedule(() -> over.complete(null), PAUSE_MILLIS, TimeUnit.MILLISECONDS);
-    } catch (RejectedExecutionException e) {
-      over.completeExceptionally(
-          new BrokerException(
-              Reason.SHUTTING_DOWN, "this node is shutting down; retry at another node"));
-    }
-    return over;
   }
 
   /** Returns whether the reason lies in the replica, so that another one may answer. */

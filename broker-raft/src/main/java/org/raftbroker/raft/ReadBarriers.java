@@ -1,9 +1,9 @@
 package org.raftbroker.raft;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Shares read barriers among callers: those that arrive while a barrier is in progress wait
@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * for callers that were just answered, because those that poll ask again at once. Any thread.
  */
 final class ReadBarriers {
+  private final Scheduler timer;
   private final Supplier<CompletableFuture<Void>> barrier;
 
   // Guarded by "this".
@@ -19,9 +20,10 @@ final class ReadBarriers {
   private CompletableFuture<Void> next = new CompletableFuture<>();
   private int waiting;
 
-  ReadBarriers(ScheduledExecutorService timer, Supplier<CompletableFuture<Void>> barrier) {
+  ReadBarriers(Scheduler timer, Supplier<CompletableFuture<Void>> barrier) {
+    this.timer = timer;
     this.barrier = barrier;
-    this.linger = new Linger(System::nanoTime, timer, this::beginIfDue);
+    this.linger = new Linger(timer, this::beginIfDue);
   }
 
   CompletableFuture<Void> await() {
@@ -40,7 +42,7 @@ final class ReadBarriers {
       if (underWay || waiting == 0 || linger.goesOn(waiting, 0)) {
         return;
       }
-      round = new Round(next, waiting, System.nanoTime());
+      round = new Round(next, waiting, timer.nanoTime());
       underWay = true;
       next = new CompletableFuture<>();
       waiting = 0;

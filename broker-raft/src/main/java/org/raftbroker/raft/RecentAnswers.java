@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.Scheduler;
 
 /**
  * The latest answers of other nodes, for callers that cannot wait. A caller gets the last answer at
@@ -16,25 +17,27 @@ import org.jspecify.annotations.Nullable;
 final class RecentAnswers<K, V> {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  private final Scheduler time;
   private final int maxAnswers;
   private final V unknown;
   private final Function<K, CompletableFuture<V>> ask;
 
   // Guarded by "this".
-  private final Map<K, Answer<V>> answerByKey = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<K, Answer> answerByKey = new LinkedHashMap<>(16, 0.75f, true);
 
-  RecentAnswers(int maxAnswers, V unknown, Function<K, CompletableFuture<V>> ask) {
+  RecentAnswers(Scheduler time, int maxAnswers, V unknown, Function<K, CompletableFuture<V>> ask) {
+    this.time = time;
     this.maxAnswers = maxAnswers;
     this.unknown = unknown;
     this.ask = ask;
   }
 
   V get(K key) {
-    Answer<V> answer;
+    Answer answer;
     synchronized (this) {
       answer = answerByKey.get(key);
       if (answer == null) {
-        answer = new Answer<>(unknown);
+        answer = new Answer(unknown);
         answerByKey.put(key, answer);
         if (answerByKey.size() > maxAnswers) {
           answerByKey.remove(answerByKey.keySet().iterator().next());
@@ -42,25 +45,25 @@ final class RecentAnswers<K, V> {
       }
     }
     if (answer.isToBeAsked()) {
-      Answer<V> asked = answer;
+      Answer asked = answer;
       var unused = ask.apply(key).whenComplete(asked::answered);
     }
     return answer.value;
   }
 
-  private static final class Answer<V> {
+  private final class Answer {
     volatile V value;
 
     // Guarded by "this".
     private boolean asking;
-    private long answeredNanos = System.nanoTime() - FRESH_NANOS;
+    private long answeredNanos = time.nanoTime() - FRESH_NANOS;
 
     Answer(V value) {
       this.value = value;
     }
 
     synchronized boolean isToBeAsked() {
-      if (asking || System.nanoTime() - answeredNanos < FRESH_NANOS) {
+      if (asking || time.nanoTime() - answeredNanos < FRESH_NANOS) {
         return false;
       }
       asking = true;
@@ -70,7 +73,7 @@ final class RecentAnswers<K, V> {
     /** Records an answer or a failure; neither is followed by a new request at once. */
     synchronized void answered(@Nullable V answer, @Nullable Throwable failure) {
       asking = false;
-      answeredNanos = System.nanoTime();
+      answeredNanos = time.nanoTime();
       if (answer != null) {
         value = answer;
       }

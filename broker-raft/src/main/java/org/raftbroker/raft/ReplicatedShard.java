@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +25,7 @@ import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.Scheduler;
 
 /**
  * A shard, whether or not this node has a replica of it. Publishes go through group commit. Reads
@@ -83,6 +83,7 @@ public final class ReplicatedShard implements Shard {
   /**
    * What a node's shards share.
    *
+   * @param timer for tasks that never block
    * @param leaderlessPatienceMillis refuses publishes after this long without a known leader;
    *     longer than an election takes
    * @param archive null if messages stay in the store
@@ -92,7 +93,7 @@ public final class ReplicatedShard implements Shard {
       GroupCommitConfig groupCommit,
       Peers peers,
       CommitObserver observer,
-      ScheduledExecutorService timer,
+      Scheduler timer,
       Executor diskReads,
       LongSupplier clockMillis,
       long leaderlessPatienceMillis,
@@ -112,14 +113,17 @@ public final class ReplicatedShard implements Shard {
     this.reader = reader;
     this.replica = replica;
     this.archive = shared.archive;
-    this.leaders = new LeaderSearch(number, log, replica::serves, shared, System::nanoTime);
+    this.leaders = new LeaderSearch(number, log, replica::serves, shared, shared.timer::nanoTime);
     this.entries = new EntryQueue(number, log, shared);
     this.groupCommit = new GroupCommit(number, shared, leaders, entries);
     this.local = new LocalReplica(number, log, reader, shared);
     this.others = new OtherReplicas(number, shared);
-    this.settings = new RecentAnswers<>(MAX_SETTINGS, SubjectSettings.DEFAULT, this::readSettings);
+    this.settings =
+        new RecentAnswers<>(
+            shared.timer, MAX_SETTINGS, SubjectSettings.DEFAULT, this::readSettings);
     this.archiveState =
-        new RecentAnswers<>(1, UNKNOWN, shard -> others.ask(ShardQueries::readArchiveState));
+        new RecentAnswers<>(
+            shared.timer, 1, UNKNOWN, shard -> others.ask(ShardQueries::readArchiveState));
   }
 
   @Override

@@ -3,24 +3,19 @@ package org.raftbroker.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.time.ClockedScheduler;
+import org.raftbroker.time.Scheduler;
 
 class LingerTest {
   private static final long MILLIS = TimeUnit.MILLISECONDS.toNanos(1);
 
-  private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final CountDownLatch over = new CountDownLatch(1);
   private long now = 1_000 * MILLIS;
-  private final Linger linger = new Linger(() -> now, timer, over::countDown);
-
-  @AfterEach
-  void stopTimer() {
-    timer.shutdownNow();
-  }
+  @AutoClose private final Scheduler timer = new ClockedScheduler(() -> now);
+  private final Linger linger = new Linger(timer, over::countDown);
 
   @Test
   void aLoneCallerNeverWaits() {

@@ -6,11 +6,11 @@ import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 
 @Timeout(60)
 final class ReadBarriersTest {
@@ -18,8 +18,7 @@ final class ReadBarriersTest {
 
   private final BlockingQueue<CompletableFuture<Void>> begun = new LinkedBlockingQueue<>();
 
-  @AutoClose("shutdownNow")
-  private final ScheduledExecutorService timer = new ScheduledThreadPoolExecutor(1);
+  @AutoClose private final Scheduler timer = SystemScheduler.create("timer", 1);
 
   private final ReadBarriers barriers = new ReadBarriers(timer, this::begin);
 

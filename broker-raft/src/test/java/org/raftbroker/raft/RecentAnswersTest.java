@@ -6,11 +6,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.time.SystemScheduler;
 
 final class RecentAnswersTest {
   private final List<String> asked = new ArrayList<>();
   private final List<CompletableFuture<Integer>> pending = new ArrayList<>();
-  private final RecentAnswers<String, Integer> answers = new RecentAnswers<>(2, -1, this::ask);
+  private final RecentAnswers<String, Integer> answers =
+      new RecentAnswers<>(SystemScheduler.create("timer", 1), 2, -1, this::ask);
 
   @Test
   void unknownUntilAnsweredAndAskedOnce() {

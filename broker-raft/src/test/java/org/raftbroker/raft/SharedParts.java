@@ -1,6 +1,7 @@
 package org.raftbroker.raft;
 
 import java.util.concurrent.ScheduledExecutorService;
+import org.raftbroker.time.SystemScheduler;
 
 /** Makes what the shards of one node share, without an archive. */
 final class SharedParts {
@@ -27,7 +28,7 @@ final class SharedParts {
         config,
         peers,
         UNOBSERVED,
-        timer,
+        new SystemScheduler(timer),
         timer,
         System::currentTimeMillis,
         patienceMillis,

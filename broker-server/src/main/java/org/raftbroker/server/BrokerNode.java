@@ -9,9 +9,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.Groups;
@@ -64,6 +61,8 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
@@ -71,12 +70,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One broker node: creates all its parts and connects them. The thread that owns the node calls
- * {@link #start} and {@link #stop} once each. Parts stop in the reverse order of their start.
+ * {@link #start} and {@link #stop} once each.
  */
 public final class BrokerNode {
   private static final Logger log = LoggerFactory.getLogger(BrokerNode.class);
 
-  private static final long READINESS_PERIOD_MILLIS = 500;
+  private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
 
   private static final Set<ReplicaStatus.Role> VOTING =
       Set.of(ReplicaStatus.Role.LEADER, ReplicaStatus.Role.FOLLOWER, ReplicaStatus.Role.CANDIDATE);
@@ -105,8 +104,11 @@ public final class BrokerNode {
   private final GrpcServer grpc;
   private final @Nullable Console console;
   private final HttpFront http;
-  private final ScheduledExecutorService readinessTimer =
-      Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "readiness"));
+  private final Scheduler scheduler = SystemScheduler.create("timer", 1);
+
+  /** Has a thread for each regular check, because they may wait for disks and other nodes. */
+  private final Scheduler upkeep = scheduler.fork("upkeep", 6);
+
   private final CatchUp catchUp;
   private volatile boolean started;
   private volatile boolean stopping;
@@ -167,18 +169,22 @@ public final class BrokerNode {
             directory,
             peers,
             metrics,
+            scheduler,
             clock::millis,
             clock::stampMillis,
             sharedStorage == null ? null : sharedStorage.forShards());
     catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(map, shard));
     feeds = new PeerFeeds(directory, peers, loops);
-    delivery = new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, metrics);
-    matches = new Matches(ratis.replicatedShards());
+    delivery =
+        new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, scheduler, metrics);
+    matches = new Matches(ratis.replicatedShards(), scheduler);
     wildcards =
-        new Wildcards(ratis.shards(), matches, new PeerMatches(directory, peers), clock, metrics);
-    dispatchers = new Dispatchers(ratis.replicatedShards(), clock);
+        new Wildcards(
+            ratis.shards(), matches, new PeerMatches(directory, peers), clock, scheduler, metrics);
+    long groupHeapBytes = Runtime.getRuntime().maxMemory() / 8;
+    dispatchers = new Dispatchers(ratis.replicatedShards(), clock, scheduler, groupHeapBytes);
     groups =
-        new Groups(new Leaders(self.id(), ratis.shards(), dispatchers, peers, loops::next), clock);
+        new Groups(new Leaders(self.id(), ratis.shards(), dispatchers, peers, scheduler), clock);
     applied = ApplyListener.all(delivery, dispatchers, matches);
     controlPlane = new ControlPlane(config, map, ratis, peers, membership, applied);
     security = new Security(config.security(), own, controlPlane.editor(), ratis.shards(), clock);
@@ -307,7 +313,7 @@ public final class BrokerNode {
   /** Starts all parts. The node is ready once all shards have leaders and it has caught up. */
   public void start() throws IOException {
     http.start();
-    clock.start();
+    clock.start(upkeep);
     ratis.start(applied);
     if (sharedStorage != null) {
       sharedStorage.start(ratis.replicatedShards(), recoverFromArchive, clock::millis, metrics);
@@ -318,11 +324,9 @@ public final class BrokerNode {
     grpc.start();
     // Waits some seconds for other nodes if they are starting too. Shards elect leaders meanwhile.
     membership.start();
-    controlPlane.start();
-    security.start();
-    var unused =
-        readinessTimer.scheduleWithFixedDelay(
-            this::checkReadiness, 0, READINESS_PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+    controlPlane.start(upkeep);
+    security.start(upkeep);
+    upkeep.every(Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
     started = true;
     log.atInfo()
         .addKeyValue("node", config.node().id())
@@ -335,13 +339,8 @@ public final class BrokerNode {
   }
 
   private void checkReadiness() {
-    try {
-      catchUp.check();
-      grpc.serving(readiness().ready());
-    } catch (RuntimeException e) {
-      // An exception would end the timer without a report, and readiness would never change again.
-      log.atError().setCause(e).log("readiness check failed; retrying");
-    }
+    catchUp.check();
+    grpc.serving(readiness().ready());
   }
 
   /**
@@ -422,11 +421,9 @@ public final class BrokerNode {
     log.atInfo().addKeyValue("node", config.node().id()).log("node stopping");
     long deadline = System.nanoTime() + config.shutdown().timeout().toNanos();
     stopping = true;
-    readinessTimer.shutdownNow();
+    upkeep.close();
     grpc.serving(false);
-    security.close();
     controlPlane.close();
-    clock.close();
     if (sharedStorage != null) {
       sharedStorage.stopArchiving();
     }
@@ -452,6 +449,7 @@ public final class BrokerNode {
     ratis.drain(Duration.ofSeconds(1));
     dispatchers.close();
     matches.close();
+    scheduler.close();
     feeds.close();
     peers.close();
     ratis.close();

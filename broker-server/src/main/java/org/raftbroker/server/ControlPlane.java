@@ -22,6 +22,7 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.storage.VersionedMap;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -151,10 +152,10 @@ final class ControlPlane implements AutoCloseable {
     };
   }
 
-  void start() {
+  void start(Scheduler upkeep) {
     follower.start();
-    join.start();
-    placement.start();
+    join.start(upkeep);
+    placement.start(upkeep);
   }
 
   MapEditor editor() {
@@ -171,8 +172,6 @@ final class ControlPlane implements AutoCloseable {
 
   @Override
   public void close() {
-    placement.close();
-    join.close();
     follower.close();
   }
 }

@@ -1,10 +1,9 @@
 package org.raftbroker.server;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.quota.Quotas;
@@ -14,16 +13,17 @@ import org.raftbroker.server.access.CurrentPolicy;
 import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.access.Tokens;
 import org.raftbroker.server.cluster.MapEditor;
+import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** This node's authentication and quotas, and the timers that keep them current. */
-final class Security implements AutoCloseable {
+final class Security {
   private static final Logger log = LoggerFactory.getLogger(Security.class);
 
-  private static final long PERIOD_MILLIS = 500;
+  private static final Duration PERIOD = Duration.ofMillis(500);
 
   /**
    * After a count of the tenants' subjects, the next one waits this many times as long as it took.
@@ -36,10 +36,6 @@ final class Security implements AutoCloseable {
 
   private final @Nullable NodeCertificates certificates;
   private final Shards shards;
-
-  // Two threads, so that a long count does not delay the end of a credential.
-  private final ScheduledExecutorService timer =
-      Executors.newScheduledThreadPool(2, task -> new Thread(task, "security"));
 
   // Only touched by the task that reloads.
   private String lastProblem = "";
@@ -58,11 +54,13 @@ final class Security implements AutoCloseable {
     this.quotas = new Quotas(policy::get, System::nanoTime);
   }
 
-  void start() {
-    repeat(this::count);
+  void start(Scheduler upkeep) {
+    upkeep.every(Duration.ZERO, PERIOD, this::count);
     NodeCertificates files = certificates;
     if (files != null) {
-      repeat(
+      upkeep.every(
+          Duration.ZERO,
+          PERIOD,
           () -> {
             policy.confirm();
             access.checkStreams();
@@ -74,21 +72,6 @@ final class Security implements AutoCloseable {
   /** Returns whether callers can be authenticated. */
   boolean isReady() {
     return certificates == null || policy.isConfirmed();
-  }
-
-  private void repeat(Runnable task) {
-    var unused =
-        timer.scheduleWithFixedDelay(
-            () -> {
-              try {
-                task.run();
-              } catch (RuntimeException e) {
-                log.atError().setCause(e).log("a regular check of security failed; retrying");
-              }
-            },
-            0,
-            PERIOD_MILLIS,
-            TimeUnit.MILLISECONDS);
   }
 
   private void count() {
@@ -111,17 +94,12 @@ final class Security implements AutoCloseable {
       lastProblem = "";
     } catch (IOException e) {
       String problem = String.valueOf(e.getMessage());
-      if (!problem.equals(lastProblem) && !timer.isShutdown()) {
+      if (!problem.equals(lastProblem) && !Thread.currentThread().isInterrupted()) {
         lastProblem = problem;
         log.atWarn()
             .addKeyValue("why", problem)
             .log("new certificates cannot be used; keeping the old ones");
       }
     }
-  }
-
-  @Override
-  public void close() {
-    timer.shutdownNow();
   }
 }

@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
 
 import com.google.protobuf.ByteString;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -13,8 +14,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -58,7 +57,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   private static final int MAX_ATTEMPTS = 20;
   private static final int REPAIR_PAGE = 1_000;
-  private static final long REPAIR_SECONDS = 5;
+  private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
   /** Returns a group as shard 0 has it; fails with {@link Reason#GROUP_NOT_FOUND}. */
   public CompletableFuture<Group> get(String name) {
@@ -187,13 +186,13 @@ public record Groups(Leaders leaders, InstantSource clock) {
                 Reason.NO_QUORUM, "other changes of the group came first each time; retry later"));
   }
 
-  private static long newIdentity() {
-    return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  private long newIdentity() {
+    return leaders.scheduler().random().nextLong(1, Long.MAX_VALUE);
   }
 
   /**
    * Begins to compare the copies in the shards that this node leads with the originals, until its
-   * event loops end.
+   * scheduler is closed.
    */
   public void startRepairs() {
     for (int shard = 1; shard < leaders.count(); shard++) {
@@ -204,26 +203,23 @@ public record Groups(Leaders leaders, InstantSource clock) {
   private void repairLater(int shard, String afterName) {
     var unused =
         leaders
-            .loops()
-            .get()
-            .schedule(
-                () -> {
-                  boolean leads = leaders.selfId().equals(leaders.shards().get(shard).leaderId());
-                  var unusedToo =
-                      (leads ? repair(shard, afterName) : completedFuture(""))
-                          .whenComplete(
-                              (lastName, failure) -> {
-                                if (failure != null) {
-                                  log.atDebug()
-                                      .setCause(failure)
-                                      .addKeyValue("shard", shard)
-                                      .log("cannot compare the groups with shard 0; retrying");
-                                }
-                                repairLater(shard, failure == null ? lastName : afterName);
-                              });
-                },
-                REPAIR_SECONDS,
-                TimeUnit.SECONDS);
+            .scheduler()
+            .after(REPAIR_PERIOD)
+            .thenCompose(
+                due ->
+                    leaders.selfId().equals(leaders.shards().get(shard).leaderId())
+                        ? repair(shard, afterName)
+                        : completedFuture(""))
+            .whenComplete(
+                (lastName, failure) -> {
+                  if (failure != null) {
+                    log.atDebug()
+                        .setCause(failure)
+                        .addKeyValue("shard", shard)
+                        .log("cannot compare the groups with shard 0; retrying");
+                  }
+                  repairLater(shard, failure == null ? lastName : afterName);
+                });
   }
 
   /** Repairs one page, and returns the name after which the next one begins. */

@@ -4,10 +4,7 @@ import static java.util.concurrent.CompletableFuture.failedFuture;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.queue.dispatch.Link;
@@ -22,21 +19,18 @@ import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Reaches the dispatcher of each shard's leader, in this node or in another. Any thread; nothing
  * blocks.
  */
 public record Leaders(
-    String selfId,
-    Shards shards,
-    Dispatchers own,
-    RemoteDispatchers peers,
-    Supplier<ScheduledExecutorService> loops) {
+    String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
   /** Longer than an election takes. */
   static final Duration PATIENCE = Duration.ofSeconds(5);
 
-  static final long RETRY_MILLIS = 50;
+  private static final Duration RETRY = Duration.ofMillis(50);
 
   int count() {
     return shards.all().size();
@@ -72,7 +66,7 @@ public record Leaders(
    */
   CompletableFuture<GroupAnswer> ask(int shard, GroupQuestion.Builder question) {
     CompletableFuture<GroupAnswer> answer = new CompletableFuture<>();
-    ask(question.setShard(shard).build(), System.nanoTime() + PATIENCE.toNanos(), answer);
+    ask(question.setShard(shard).build(), scheduler.nanoTime() + PATIENCE.toNanos(), answer);
     return answer;
   }
 
@@ -92,20 +86,14 @@ public record Leaders(
                           ? BrokerException.of(found.getRefusal())
                           : BrokerException.of(failure, Reason.NO_QUORUM);
                   if (refusal.reason() != Reason.NO_QUORUM
-                      || System.nanoTime() - deadlineNanos > 0) {
+                      || scheduler.nanoTime() - deadlineNanos > 0) {
                     answer.completeExceptionally(refusal);
                     return;
                   }
                   if (leader != null) {
                     doubt(question.getShard(), leader);
                   }
-                  var unusedToo =
-                      loops
-                          .get()
-                          .schedule(
-                              () -> ask(question, deadlineNanos, answer),
-                              RETRY_MILLIS,
-                              TimeUnit.MILLISECONDS);
+                  scheduler.schedule(RETRY, () -> ask(question, deadlineNanos, answer));
                 });
   }
 

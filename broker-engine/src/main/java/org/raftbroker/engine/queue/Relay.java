@@ -1,9 +1,7 @@
 package org.raftbroker.engine.queue;
 
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +16,7 @@ import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedRun;
 import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.time.Scheduler;
 
 /**
  * One worker's stream, at the node that the worker is connected to. It keeps a {@link ShardLink} to
@@ -45,7 +44,7 @@ public final class Relay {
   /** What became of a settlement. */
   public record Result(Lease lease, Verdict verdict) {}
 
-  private static final long TICK_MILLIS = 250;
+  private static final Duration TICK = Duration.ofMillis(250);
 
   /** The contract promises a status every 2 s. */
   private static final int TICKS_PER_STATUS = 4;
@@ -54,13 +53,13 @@ public final class Relay {
   private static final int MAX_UNANSWERED_BYTES = 4 << 20;
 
   final Leaders leaders;
-  final ScheduledExecutorService loop;
+  final Scheduler loop;
   final Worker worker;
   final long groupId;
 
   private final Client client;
   private final List<ShardLink> links;
-  private @Nullable Future<?> timer;
+  private Scheduler.@Nullable Timer timer;
   private int ticks;
   private int nextLender;
   private boolean greeted;
@@ -73,8 +72,7 @@ public final class Relay {
    *
    * @param worker valid, with a name, a session and its concurrency
    */
-  public Relay(
-      Leaders leaders, ScheduledExecutorService loop, Worker worker, long groupId, Client client) {
+  public Relay(Leaders leaders, Scheduler loop, Worker worker, long groupId, Client client) {
     this.leaders = leaders;
     this.loop = loop;
     this.worker = worker.toBuilder().clearHeld().build();
@@ -88,8 +86,7 @@ public final class Relay {
   }
 
   public void start() {
-    timer =
-        loop.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    timer = loop.every(TICK, TICK, this::tick);
     links.forEach(ShardLink::connect);
   }
 
@@ -135,7 +132,7 @@ public final class Relay {
   public void close() {
     closed = true;
     if (timer != null) {
-      timer.cancel(false);
+      timer.cancel();
     }
     links.forEach(ShardLink::disconnect);
   }

@@ -52,7 +52,7 @@ final class ShardLink {
   private String leader = "";
   private int attempt;
   private long connectedNanos;
-  private long heardNanos = System.nanoTime();
+  private long heardNanos;
   private GroupStatus status =
       GroupStatus.newBuilder().setIdleBecause(GroupStatus.Idle.SEARCHING).build();
   private int unansweredTextBytes;
@@ -64,6 +64,7 @@ final class ShardLink {
   ShardLink(Relay relay, int shard) {
     this.relay = relay;
     this.shard = shard;
+    this.heardNanos = relay.loop.nanoTime();
   }
 
   void hold(Lease lease) {
@@ -77,7 +78,7 @@ final class ShardLink {
     }
     int thisAttempt = ++attempt;
     leader = member;
-    connectedNanos = System.nanoTime();
+    connectedNanos = relay.loop.nanoTime();
     Worker.Builder worker = relay.worker.toBuilder();
     leasesByToken.values().removeIf(List::isEmpty);
     leasesByToken.values().forEach(worker::addAllHeld);
@@ -123,7 +124,7 @@ final class ShardLink {
 
   /** Leaves a leader that is replaced or silent, and connects to the current one. */
   void check() {
-    long nowNanos = System.nanoTime();
+    long nowNanos = relay.loop.nanoTime();
     String member = relay.leaders.of(shard);
     boolean isSilent =
         nowNanos - heardNanos > SILENCE_NANOS && nowNanos - connectedNanos > SILENCE_NANOS;
@@ -147,7 +148,7 @@ final class ShardLink {
       refused(BrokerException.of(frame.getRefusal()));
       return;
     }
-    heardNanos = System.nanoTime();
+    heardNanos = relay.loop.nanoTime();
     for (DispatchedRun run : frame.getRunsList()) {
       run.getMessagesList().forEach(message -> hold(message.getLease()));
       unconfirmedBytes += run.getSerializedSize();
@@ -248,11 +249,11 @@ final class ShardLink {
 
   /** Returns whether no leader has answered for longer than an election takes. */
   boolean isCutOff() {
-    return System.nanoTime() - heardNanos > Leaders.PATIENCE.toNanos();
+    return relay.loop.nanoTime() - heardNanos > Leaders.PATIENCE.toNanos();
   }
 
   GroupStatus status() {
-    boolean isHeard = link != null && System.nanoTime() - heardNanos < SILENCE_NANOS;
+    boolean isHeard = link != null && relay.loop.nanoTime() - heardNanos < SILENCE_NANOS;
     return isHeard ? status : status.toBuilder().setIdleBecause(GroupStatus.Idle.NO_QUORUM).build();
   }
 }

@@ -9,10 +9,6 @@ import java.util.LongSummaryStatistics;
 import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +18,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.time.Scheduler;
 
 /**
  * Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow
@@ -31,7 +28,7 @@ import org.raftbroker.raft.Shards;
  * <p>Call {@link #start()} to send progress, and {@link #endAll} before {@link #close()}.
  */
 public final class CursorDelivery implements Delivery, AutoCloseable {
-  private static final long SOURCE_PERIOD_MILLIS = 1_000;
+  private static final Duration SOURCE_PERIOD = Duration.ofSeconds(1);
 
   private final Shards shards;
   private final TailMemory tails;
@@ -39,7 +36,6 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   private final ReadThreads reads;
   private final DeliveryContext context;
   private final Duration progressInterval;
-  private final ScheduledExecutorService timer;
 
   // Set once, before endAll ends the existing subscriptions.
   private volatile @Nullable BrokerException ended;
@@ -50,33 +46,26 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
       Feeds feeds,
       DeliveryConfig config,
       InstantSource clock,
+      Scheduler scheduler,
       DeliveryObserver observer) {
     this.shards = shards;
     this.tails = new TailMemory(config.tailBytes(), config.subjectTailBytes());
     this.subjects = new SubscribedSubjects(shards, tails, feeds);
-    this.reads = new ReadThreads(config.readThreads());
+    this.reads = new ReadThreads(scheduler, config.readThreads());
     this.context = new DeliveryContext(reads, config.readBytes(), clock, observer);
     this.progressInterval = config.progressInterval();
-    this.timer = new ScheduledThreadPoolExecutor(1, task -> new Thread(task, "delivery-timer"));
   }
 
   /** Starts to send progress frames and to check the source of each subject. */
   public void start() {
     // The client expects a frame in every interval; a fifth of it is reserved for the way there.
-    every(progressInterval.toMillis() * 4 / 5, this::checkSubscriptions);
-    every(SOURCE_PERIOD_MILLIS, this::checkSources);
-  }
-
-  private void every(long periodMillis, Runnable check) {
-    AtomicBoolean atIt = new AtomicBoolean();
-    var unused =
-        timer.scheduleAtFixedRate(
-            () -> soon(atIt, check), periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+    Duration period = progressInterval.multipliedBy(4).dividedBy(5);
+    reads.threads.every(period, period, this::checkSubscriptions);
+    reads.threads.every(SOURCE_PERIOD, SOURCE_PERIOD, this::checkSources);
   }
 
   @Override
   public void close() {
-    timer.shutdownNow();
     reads.close();
   }
 
@@ -184,7 +173,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   public void onSkippedAhead(int shard) {
     ofShard(shard).forEach(subscribed -> subscribed.tail.reset());
     // The heads have moved without new messages, so they must be read from the store.
-    unlessClosed(
+    reads.threads.execute(
         () ->
             ofShard(shard)
                 .forEach(subscribed -> readHeadThen(subscribed, LoopSubscriptions::wake)));
@@ -192,20 +181,11 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   @Override
   public void onReplicaChanged(int shard) {
-    unlessClosed(() -> ofShard(shard).forEach(CursorDelivery::feed));
+    reads.threads.execute(() -> ofShard(shard).forEach(CursorDelivery::feed));
   }
 
   private Stream<SubscribedSubject> ofShard(int shard) {
     return subjects.all().stream().filter(subscribed -> subscribed.shard.number() == shard);
-  }
-
-  /** Runs a task on a reading thread. */
-  private void unlessClosed(Runnable task) {
-    try {
-      reads.execute(task);
-    } catch (RejectedExecutionException e) {
-      return; // closed: no subscriptions are left
-    }
   }
 
   @Override
@@ -274,20 +254,6 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   /** Returns how many runs of messages are in memory between the store and a transport. */
   int runsInMemory() {
     return reads.runsInMemory();
-  }
-
-  /** Runs a check on a reading thread, unless the previous run of the same check is still busy. */
-  private void soon(AtomicBoolean atIt, Runnable check) {
-    if (atIt.compareAndSet(false, true)) {
-      reads.execute(
-          () -> {
-            try {
-              check.run();
-            } finally {
-              atIt.set(false);
-            }
-          });
-    }
   }
 
   private void checkSubscriptions() {

@@ -2,11 +2,8 @@ package org.raftbroker.engine.subscription;
 
 import java.util.ArrayDeque;
 import java.util.Queue;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
+import org.raftbroker.time.Scheduler;
 
 /**
  * The threads that read stores for subscriptions, so that no event loop and no apply thread waits
@@ -20,7 +17,8 @@ final class ReadThreads implements AutoCloseable {
   /** More than one, so that a thread can read the next run while an event loop sends. */
   static final int RUNS_A_THREAD = 4;
 
-  private final ExecutorService threads;
+  /** For tasks that read no messages. */
+  final Scheduler threads;
 
   /** For reads that need only this node's store. */
   final Places here;
@@ -28,18 +26,10 @@ final class ReadThreads implements AutoCloseable {
   /** For reads that wait for the archive or another node. */
   final Places elsewhere;
 
-  ReadThreads(int threadCount) {
-    AtomicInteger number = new AtomicInteger();
-    threads =
-        Executors.newFixedThreadPool(
-            threadCount, task -> new Thread(task, "delivery-read-" + number.incrementAndGet()));
+  ReadThreads(Scheduler scheduler, int threadCount) {
+    threads = scheduler.fork("delivery-read", threadCount);
     here = new Places(threadCount * RUNS_A_THREAD);
     elsewhere = new Places(threadCount * RUNS_A_THREAD);
-  }
-
-  /** Runs a task that reads no messages. Rejected after {@link #close()}. */
-  void execute(Runnable task) {
-    threads.execute(task);
   }
 
   int runsInMemory() {
@@ -51,15 +41,7 @@ final class ReadThreads implements AutoCloseable {
   public void close() {
     here.close();
     elsewhere.close();
-    threads.shutdown();
-    try {
-      if (!threads.awaitTermination(10, TimeUnit.SECONDS)) {
-        threads.shutdownNow();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      threads.shutdownNow();
-    }
+    threads.close();
   }
 
   /**

@@ -6,8 +6,6 @@ import static org.awaitility.Awaitility.await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.LeaderOfOne;
@@ -24,25 +22,25 @@ final class GroupsTest {
 
   @Test
   void copiesThatADeadNodeLeftBehindAreRepaired(@TempDir Path directory) {
-    ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+
     try (LeaderOfOne original = new LeaderOfOne(directory.resolve("0"), 1 << 20);
         LeaderOfOne copy = new LeaderOfOne(directory.resolve("1"), 1 << 20);
-        Dispatchers dispatchers = new Dispatchers(List.of(original.shard, copy.shard), original)) {
+        Dispatchers dispatchers =
+            new Dispatchers(
+                List.of(original.shard, copy.shard), original, original.timer, 1 << 20)) {
       Group changed = group("changed", 1);
       List<Group> wanted = List.of(changed.soughtTo(0, 2), group("created", 3), group("kept", 4));
       store(original, wanted);
       store(copy, List.of(changed, group("deleted", 5), group("kept", 4)));
       Shards shards = new Shards(List.of(original.shard, copy.shard));
 
-      new Groups(new Leaders("n1", shards, dispatchers, original, () -> timer), original)
+      new Groups(new Leaders("n1", shards, dispatchers, original, original.timer), original)
           .startRepairs();
 
       await()
           .atMost(BOUND)
           .untilAsserted(() -> assertThat(copy.shard.reader().groups("", 9)).isEqualTo(wanted));
       assertThat(original.shard.reader().groups("", 9)).isEqualTo(wanted);
-    } finally {
-      timer.shutdownNow();
     }
   }
 

@@ -14,7 +14,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -42,6 +41,7 @@ import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,9 +62,8 @@ public final class RatisNode implements AutoCloseable {
   private final RaftPeers peers;
   private final AtomicReference<@Nullable ClusterMap> wanted = new AtomicReference<>();
   private final RaftServer server;
-  private final ScheduledExecutorService timer =
-      Executors.newSingleThreadScheduledExecutor(daemon("commit-timer"));
-  private final ExecutorService diskReads = Executors.newFixedThreadPool(2, daemon("disk-reads"));
+  private final Scheduler timer;
+  private final Scheduler diskReads;
   private final ExecutorService answers = Executors.newFixedThreadPool(2, daemon("raft-answers"));
   private final List<RatisReplica> replicas = new ArrayList<>();
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new HashMap<>();
@@ -102,11 +101,14 @@ public final class RatisNode implements AutoCloseable {
       ReplicaDirectory directory,
       Peers otherNodes,
       CommitObserver observer,
+      Scheduler scheduler,
       LongSupplier clockMillis,
       LongSupplier stampMillis,
       @Nullable SharedArchive archive)
       throws IOException {
     this.data = data;
+    this.timer = scheduler.fork("commit-timer", 1);
+    this.diskReads = scheduler.fork("disk-reads", 2);
     this.bootstrap = data.bootstrap();
     this.peers = new RaftPeers(settings.raftAddressById);
     PeerCalls calls = new PeerCalls(peers, settings.credentials);
@@ -346,8 +348,8 @@ public final class RatisNode implements AutoCloseable {
     scrub.close();
     server.close();
     replicas.forEach(RatisReplica::close);
-    timer.shutdownNow();
-    diskReads.shutdown();
+    timer.close();
+    diskReads.close();
     answers.shutdown();
     data.close();
   }

@@ -44,6 +44,7 @@ import org.raftbroker.raft.placement.ClusterMember;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
 /**
@@ -247,6 +248,7 @@ final class ThreeReplicas implements AutoCloseable {
               shard -> IDS,
               peers,
               this,
+              SystemScheduler.create("timer", 1),
               System::currentTimeMillis,
               System::currentTimeMillis,
               archive);

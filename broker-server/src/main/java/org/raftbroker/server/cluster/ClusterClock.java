@@ -8,14 +8,13 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,10 +27,10 @@ import org.slf4j.LoggerFactory;
  * <p>If the clock jumps, the time continues from its previous value until other nodes have been
  * asked. Any thread may read the time; a separate thread compares the clocks.
  */
-public final class ClusterClock implements InstantSource, AutoCloseable {
+public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
 
-  private static final long PERIOD_MILLIS = 1_000;
+  private static final Duration PERIOD = Duration.ofMillis(1_000);
   private static final long ANSWER_MILLIS = 2_000;
 
   /** Clocks that all agreed are not read again for this time, unless this node's clock jumps. */
@@ -49,8 +48,6 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
   private final Function<String, CompletableFuture<Long>> ask;
   private final LongSupplier logMillis;
   private final long startNanos;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "clock"));
 
   private volatile Known known;
   private volatile boolean compared;
@@ -83,9 +80,8 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
     this.known = new Known(startNanos, own.millis(), 0);
   }
 
-  public void start() {
-    var unused =
-        thread.scheduleWithFixedDelay(this::compareOrFail, 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+  public void start(Scheduler upkeep) {
+    upkeep.every(Duration.ZERO, PERIOD, this::compareIfDue);
   }
 
   @Override
@@ -129,16 +125,13 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
             Duration.ofMillis(Math.abs(skew)).toSeconds(), skew > 0 ? "ahead of" : "behind");
   }
 
-  private void compareOrFail() {
+  private void compareIfDue() {
     try {
       if (isDue()) {
         compare();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    } catch (RuntimeException e) {
-      // An exception would end the comparisons without a report.
-      log.atError().setCause(e).log("comparing clocks failed; retrying");
     }
   }
 
@@ -185,10 +178,5 @@ public final class ClusterClock implements InstantSource, AutoCloseable {
         log.atError().addKeyValue("problem", problem).log("this node's clock is wrong");
       }
     }
-  }
-
-  @Override
-  public void close() {
-    thread.shutdownNow();
   }
 }

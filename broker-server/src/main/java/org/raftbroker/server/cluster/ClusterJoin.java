@@ -1,14 +1,13 @@
 package org.raftbroker.server.cluster;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +19,7 @@ import org.raftbroker.server.cluster.Bootstrap.Decision;
 import org.raftbroker.server.cluster.Bootstrap.Join;
 import org.raftbroker.server.cluster.Bootstrap.Wait;
 import org.raftbroker.server.peer.PeerConnections;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,10 +28,10 @@ import org.slf4j.LoggerFactory;
  * exists. Then it enters the node, with its addresses and disk, into the cluster map. Runs on its
  * own thread; any thread may ask how far it is.
  */
-public final class ClusterJoin implements AutoCloseable {
+public final class ClusterJoin {
   private static final Logger log = LoggerFactory.getLogger(ClusterJoin.class);
 
-  private static final long PERIOD_MILLIS = 250;
+  private static final Duration PERIOD = Duration.ofMillis(250);
   private static final long CHANGE_SECONDS = 15;
 
   private final Disk disk;
@@ -40,8 +40,6 @@ public final class ClusterJoin implements AutoCloseable {
   private final List<String> firstMembers;
   private final PeerConnections peers;
   private final MapEditor editor;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "join"));
 
   private volatile @Nullable String waitsFor = "the node has just started";
   private boolean registered;
@@ -75,8 +73,8 @@ public final class ClusterJoin implements AutoCloseable {
     this.editor = editor;
   }
 
-  public void start() {
-    var unused = thread.scheduleWithFixedDelay(this::step, 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+  public void start(Scheduler upkeep) {
+    upkeep.every(Duration.ZERO, PERIOD, this::step);
   }
 
   /** Returns what keeps this node out of the cluster, as text for people; null if nothing does. */
@@ -202,10 +200,5 @@ public final class ClusterJoin implements AutoCloseable {
   private ClusterMap withSelf(ClusterMap map) {
     ClusterMember known = map.member(self.id());
     return map.withMember(known == null ? self : self.withState(known.state()));
-  }
-
-  @Override
-  public void close() {
-    thread.shutdownNow();
   }
 }

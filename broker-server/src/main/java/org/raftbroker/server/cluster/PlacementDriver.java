@@ -1,13 +1,12 @@
 package org.raftbroker.server.cluster;
 
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
@@ -21,18 +20,19 @@ import org.raftbroker.raft.placement.Rebalance;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Writes the first cluster map, then changes it step by step until all replicas are where they
  * should be. Active on the node that leads the shard with the map. It keeps no important state, so
- * the next leader continues from the map. Runs on its own thread.
+ * the next leader continues from the map. Its task may block.
  */
-public final class PlacementDriver implements AutoCloseable {
+public final class PlacementDriver {
   private static final Logger log = LoggerFactory.getLogger(PlacementDriver.class);
 
-  private static final long PERIOD_MILLIS = 1_000;
+  private static final Duration PERIOD = Duration.ofMillis(1_000);
   private static final long CHANGE_SECONDS = 15;
 
   private final PlacementConfig config;
@@ -40,8 +40,6 @@ public final class PlacementDriver implements AutoCloseable {
   private final BooleanSupplier leadsTheMap;
   private final IntFunction<@Nullable Set<String>> settledVoters;
   private final Membership membership;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "placement"));
 
   // The placements of the shards whose replicas match them. Saves repeated questions.
   private final Map<Integer, List<String>> settled = new HashMap<>();
@@ -65,10 +63,8 @@ public final class PlacementDriver implements AutoCloseable {
     this.membership = membership;
   }
 
-  public void start() {
-    var unused =
-        thread.scheduleWithFixedDelay(
-            this::reconcile, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+  public void start(Scheduler upkeep) {
+    upkeep.every(PERIOD, PERIOD, this::reconcile);
   }
 
   private void reconcile() {
@@ -82,8 +78,6 @@ public final class PlacementDriver implements AutoCloseable {
       Thread.currentThread().interrupt();
     } catch (ExecutionException | TimeoutException e) {
       log.atDebug().setCause(e).log("the cluster map cannot be changed now; retrying");
-    } catch (RuntimeException e) {
-      log.atError().setCause(e).log("placement failed; retrying");
     }
   }
 
@@ -160,10 +154,5 @@ public final class PlacementDriver implements AutoCloseable {
         log.atInfo().addKeyValue("member", id).log("member left the cluster");
       }
     }
-  }
-
-  @Override
-  public void close() {
-    thread.shutdownNow();
   }
 }

@@ -29,6 +29,7 @@ import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.peer.DispatchedRun;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.time.SystemScheduler;
 
 /** The calls of workers. Runs on event loops and never blocks. */
 final class ConsumeCalls {
@@ -181,7 +182,8 @@ final class ConsumeCalls {
       onEnd.add(quotas.subscribe(group.patterns().get(0)));
       onEnd.add(caller.watch(permitted, refusal -> loop.execute(() -> end(refusal))));
       call.sendHeaders(new Metadata());
-      Relay started = new Relay(groups.leaders(), loop, worker, group.id(), this);
+      Relay started =
+          new Relay(groups.leaders(), new SystemScheduler(loop), worker, group.id(), this);
       relay = started;
       onEnd.add(started::close);
       started.start();

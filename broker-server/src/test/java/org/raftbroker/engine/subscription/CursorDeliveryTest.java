@@ -31,6 +31,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.ReplicaOfOne;
+import org.raftbroker.time.SystemScheduler;
 
 @Timeout(120)
 final class CursorDeliveryTest {
@@ -629,6 +630,7 @@ final class CursorDeliveryTest {
             Alone.FEEDS,
             config,
             clock,
+            SystemScheduler.create("timer", 1),
             (messages, frameBytes) -> delivered.addAndGet(messages));
     shard.listen(made);
     return made;

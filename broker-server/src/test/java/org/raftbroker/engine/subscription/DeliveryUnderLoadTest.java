@@ -28,6 +28,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.ReplicaOfOne;
+import org.raftbroker.time.SystemScheduler;
 
 /**
  * One thread publishes, reserves ids and lets the replica skip ahead. Meanwhile subscriptions
@@ -72,6 +73,7 @@ final class DeliveryUnderLoadTest {
                 Alone.FEEDS,
                 config,
                 InstantSource.system(),
+                SystemScheduler.create("timer", 1),
                 (count, bytes) -> {});
         var loop1 = new EventLoop();
         var loop2 = new EventLoop()) {

@@ -32,6 +32,7 @@ import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.peer.PeerFeeds;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.SystemScheduler;
 
 /**
  * A node that has no serving replica until a test gives it one. It has the real shards, feeds and
@@ -74,7 +75,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
             GroupCommitConfig.DEFAULT,
             peers,
             this,
-            timer,
+            new SystemScheduler(timer),
             diskReads,
             System::currentTimeMillis,
             PATIENCE_MILLIS,
@@ -93,6 +94,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
             followers,
             DeliveryConfig.DEFAULT,
             InstantSource.system(),
+            SystemScheduler.create("timer", 1),
             (messages, bytes) -> {});
     own.forEach(replica -> replica.applied.listen(delivery));
     delivery.start();

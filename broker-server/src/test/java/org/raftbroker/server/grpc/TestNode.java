@@ -50,6 +50,7 @@ import org.raftbroker.server.peer.PeerMatches;
 import org.raftbroker.server.peer.PeerService;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
 /**
@@ -126,21 +127,23 @@ public final class TestNode implements AutoCloseable {
             Alone.FEEDS,
             DeliveryConfig.DEFAULT,
             InstantSource.system(),
+            SystemScheduler.create("timer", 1),
             (messages, bytes) -> {});
     replicas.forEach(replica -> replica.listen(delivery));
     delivery.start();
     // Groups and patterns need replicated shards, so here only their requests are checked.
-    var dispatchers = new Dispatchers(List.of(), InstantSource.system());
-    var matches = new Matches(List.of());
+    var scheduler = new SystemScheduler(loops.next());
+    var dispatchers = new Dispatchers(List.of(), InstantSource.system(), scheduler, 1 << 20);
+    var matches = new Matches(List.of(), scheduler);
     var groups =
-        new Groups(
-            new Leaders(id, shards, dispatchers, peers, loops::next), InstantSource.system());
+        new Groups(new Leaders(id, shards, dispatchers, peers, scheduler), InstantSource.system());
     var wildcards =
         new Wildcards(
             shards,
             matches,
             new PeerMatches(shard -> List.of(), peers),
             InstantSource.system(),
+            SystemScheduler.create("timer", 1),
             (messages, bytes) -> {});
     var broadcast = new PeerBroadcast(delivery, wildcards, peers, InstantSource.system());
     this.peerService =

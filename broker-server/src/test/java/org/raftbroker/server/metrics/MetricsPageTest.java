@@ -45,7 +45,8 @@ class MetricsPageTest {
     String page = Files.readString(Path.of("../docs/operations.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
         LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
-        Dispatchers dispatchers = new Dispatchers(List.of(leader.shard), leader)) {
+        Dispatchers dispatchers =
+            new Dispatchers(List.of(leader.shard), leader, leader.timer, 1 << 20)) {
       Group group = new Group("g", GroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
       leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
       dispatchers

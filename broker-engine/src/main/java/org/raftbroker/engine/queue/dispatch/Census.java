@@ -1,5 +1,6 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -11,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.BrokerException;
@@ -22,6 +22,7 @@ import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,7 +48,7 @@ final class Census {
 
   private final ReplicatedShard shard;
   private final InstantSource clock;
-  private final ScheduledExecutorService threads;
+  private final Scheduler threads;
 
   private final NavigableMap<String, GroupState> counted = new ConcurrentSkipListMap<>();
 
@@ -57,7 +58,7 @@ final class Census {
   // Until when the last count of a large group must do, by epoch.
   private final Map<Long, Long> restNanos = new ConcurrentHashMap<>();
 
-  Census(ReplicatedShard shard, InstantSource clock, ScheduledExecutorService threads) {
+  Census(ReplicatedShard shard, InstantSource clock, Scheduler threads) {
     this.shard = shard;
     this.clock = clock;
     this.threads = threads;
@@ -100,15 +101,15 @@ final class Census {
   }
 
   private void endRests() {
-    restNanos.values().removeIf(until -> System.nanoTime() - until > 0);
+    restNanos.values().removeIf(until -> threads.nanoTime() - until > 0);
   }
 
   private void schedule(String afterName, long millis) {
-    var unused = threads.schedule(() -> countNext(afterName), millis, TimeUnit.MILLISECONDS);
+    threads.schedule(Duration.ofMillis(millis), () -> countNext(afterName));
   }
 
   private void countNext(String afterName) {
-    long beginNanos = System.nanoTime();
+    long beginNanos = threads.nanoTime();
     endRests();
     List<Group> next = new ArrayList<>(1);
     attempt(
@@ -122,7 +123,7 @@ final class Census {
           next.forEach(this::count);
         });
     long pauseMillis =
-        TimeUnit.NANOSECONDS.toMillis(PAUSE_FACTOR * (System.nanoTime() - beginNanos));
+        TimeUnit.NANOSECONDS.toMillis(PAUSE_FACTOR * (threads.nanoTime() - beginNanos));
     schedule(
         next.isEmpty() ? "" : next.get(0).name(), next.isEmpty() ? PERIOD_MILLIS : pauseMillis);
   }
@@ -144,7 +145,7 @@ final class Census {
   }
 
   private void count(Group group) {
-    long beginNanos = System.nanoTime();
+    long beginNanos = threads.nanoTime();
     long nowMillis = clock.millis();
     GroupCount.Builder count = GroupCount.newBuilder().setCountedAtMillis(nowMillis);
     for (String prefix : group.prefixes()) {
@@ -155,9 +156,9 @@ final class Census {
         afterName = page.lastName();
       }
     }
-    long tookNanos = System.nanoTime() - beginNanos;
+    long tookNanos = threads.nanoTime() - beginNanos;
     if (tookNanos > EXPENSIVE_NANOS) {
-      restNanos.put(group.epoch(), System.nanoTime() + tookNanos * PAUSE_FACTOR / 4);
+      restNanos.put(group.epoch(), threads.nanoTime() + tookNanos * PAUSE_FACTOR / 4);
     }
     counted.merge(
         group.name(),

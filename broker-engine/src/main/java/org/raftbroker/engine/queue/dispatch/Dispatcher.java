@@ -2,17 +2,14 @@ package org.raftbroker.engine.queue.dispatch;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -27,6 +24,7 @@ import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,11 +46,10 @@ public final class Dispatcher {
 
   final ReplicatedShard shard;
   final InstantSource clock;
-  final LongSupplier nanoTime;
   final Census census;
   final int maxLanes;
 
-  private final ScheduledExecutorService thread;
+  final Scheduler thread;
   private final AtomicBoolean readsJournal = new AtomicBoolean();
   private volatile boolean follows;
   private volatile Map<String, GroupState> states = Map.of();
@@ -67,26 +64,20 @@ public final class Dispatcher {
    * Starts nothing yet.
    *
    * @param clock the time of the cluster, for delays
-   * @param nanoTime {@link System#nanoTime}, for leases
    * @param maxLanes about how many subjects, and how many leases, all groups together keep in
    *     memory
    */
   public Dispatcher(
       ReplicatedShard shard,
       InstantSource clock,
-      LongSupplier nanoTime,
+      Scheduler scheduler,
       int maxLanes,
-      ScheduledExecutorService censusThreads) {
+      Scheduler censusThreads) {
     this.shard = shard;
     this.clock = clock;
-    this.nanoTime = nanoTime;
     this.maxLanes = maxLanes;
     this.census = new Census(shard, clock, censusThreads);
-    this.thread =
-        new ScheduledThreadPoolExecutor(
-            1,
-            task -> new Thread(task, "dispatch-" + shard.number()),
-            new ThreadPoolExecutor.DiscardPolicy());
+    this.thread = scheduler.fork("dispatch-" + shard.number(), 1);
   }
 
   public void start() {
@@ -99,7 +90,7 @@ public final class Dispatcher {
     execute(
         () -> {
           resign("this node is stopping");
-          thread.shutdownNow();
+          thread.close();
         });
   }
 
@@ -205,7 +196,7 @@ public final class Dispatcher {
   }
 
   private void startTicking() {
-    tickNanos = nanoTime.getAsLong();
+    tickNanos = thread.nanoTime();
     tick(++ticks);
   }
 
@@ -214,7 +205,7 @@ public final class Dispatcher {
       return; // a faster series has replaced it
     }
     schedule(follows ? TICK_MILLIS : IDLE_TICK_MILLIS, () -> tick(series));
-    long sinceNanos = nanoTime.getAsLong() - tickNanos;
+    long sinceNanos = thread.nanoTime() - tickNanos;
     tickNanos += sinceNanos;
     Reign current = currentReign();
     if (current != null) {
@@ -228,7 +219,7 @@ public final class Dispatcher {
   }
 
   void schedule(long millis, Runnable task) {
-    var unused = thread.schedule(guarded(task), millis, TimeUnit.MILLISECONDS);
+    thread.schedule(Duration.ofMillis(millis), guarded(task));
   }
 
   private Runnable guarded(Runnable task) {
@@ -242,11 +233,8 @@ public final class Dispatcher {
             .log("groups cannot be served; starting over");
         resign(String.valueOf(e.getMessage()));
       } catch (RuntimeException e) {
-        log.atError()
-            .setCause(e)
-            .addKeyValue("shard", shard.number())
-            .log("dispatch failed unexpectedly; starting over");
         resign("it failed unexpectedly");
+        throw e;
       }
     };
   }

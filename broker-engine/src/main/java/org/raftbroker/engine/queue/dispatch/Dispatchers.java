@@ -2,14 +2,12 @@ package org.raftbroker.engine.queue.dispatch;
 
 import java.time.InstantSource;
 import java.util.List;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadPoolExecutor;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.time.Scheduler;
 
 /** This node's dispatchers, one for each shard. Any thread; nothing blocks. */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
@@ -17,23 +15,24 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
   static final int LANE_BYTES = 512;
 
   /** Two, so that a long count does not delay all others. */
-  private final ScheduledExecutorService census =
-      new ScheduledThreadPoolExecutor(
-          2, task -> new Thread(task, "census"), new ThreadPoolExecutor.DiscardPolicy());
+  private final Scheduler census;
 
   private final List<Dispatcher> byShard;
 
-  /** Starts nothing yet. The clock is the time of the cluster. */
-  public Dispatchers(List<ReplicatedShard> shards, InstantSource clock) {
-    // An eighth of the heap for the node.
+  /**
+   * Starts nothing yet.
+   *
+   * @param clock the time of the cluster
+   * @param heapBytes about how much the subjects and leases of all groups take together
+   */
+  public Dispatchers(
+      List<ReplicatedShard> shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
+    census = scheduler.fork("census", 2);
     int maxLanes =
-        (int)
-            Math.min(
-                Integer.MAX_VALUE / 2,
-                Runtime.getRuntime().maxMemory() / 8 / LANE_BYTES / Math.max(1, shards.size()));
+        (int) Math.min(Integer.MAX_VALUE / 2, heapBytes / LANE_BYTES / Math.max(1, shards.size()));
     byShard =
         shards.stream()
-            .map(shard -> new Dispatcher(shard, clock, System::nanoTime, maxLanes, census))
+            .map(shard -> new Dispatcher(shard, clock, scheduler, maxLanes, census))
             .toList();
   }
 
@@ -70,6 +69,6 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
   @Override
   public void close() {
     byShard.forEach(Dispatcher::close);
-    census.shutdownNow();
+    census.close();
   }
 }

@@ -2,9 +2,9 @@ package org.raftbroker.engine.queue.dispatch;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
@@ -20,7 +20,7 @@ import org.raftbroker.raft.command.CommandCodec;
 /** Answers one question to the leader. Runs on the dispatcher's thread. */
 record GroupAnswers(Reign reign, GroupQuestion question, CompletableFuture<GroupAnswer> answer) {
   /** After this time, a description has the previous count. */
-  private static final long COUNT_PATIENCE_MILLIS = 2_000;
+  private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(2);
 
   void begin() {
     // The log confirms the leader for a settlement, which must be fast.
@@ -108,7 +108,7 @@ record GroupAnswers(Reign reign, GroupQuestion question, CompletableFuture<Group
     }
     CompletableFuture<List<GroupState>> described = new CompletableFuture<>();
     reign.when(
-        reign.census.recount(group).orTimeout(COUNT_PATIENCE_MILLIS, TimeUnit.MILLISECONDS),
+        reign.within(COUNT_TIMEOUT, reign.census.recount(group)),
         (counted, tooLate) -> described.complete(states(List.of(group))));
     return described;
   }

@@ -1,13 +1,12 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -62,12 +61,11 @@ final class Reign {
   private final Dispatcher dispatcher;
   private final long beganNanos;
   private final long beganLogMillis;
-  private final long number =
-      ThreadLocalRandom.current().nextLong(1, 1L << (Long.SIZE - 1 - RUN_BITS));
+  private final long number;
 
   private final Map<String, GroupQueue> queues = new HashMap<>();
   private final Set<GroupQueue> awake = new LinkedHashSet<>();
-  private final Set<Consumer<BrokerException>> unanswered = new HashSet<>();
+  private final Set<Consumer<BrokerException>> unanswered = new LinkedHashSet<>();
   private PatternIndex<GroupQueue> queuesBySubject = new PatternIndex<>();
   private JournalPosition journalPosition;
   private long runs;
@@ -78,6 +76,7 @@ final class Reign {
   Reign(Dispatcher dispatcher, long term) {
     this.dispatcher = dispatcher;
     this.term = term;
+    this.number = dispatcher.thread.random().nextLong(1, 1L << (Long.SIZE - 1 - RUN_BITS));
     this.shard = dispatcher.shard;
     this.reader = shard.reader();
     this.census = dispatcher.census;
@@ -88,7 +87,7 @@ final class Reign {
   }
 
   long nanos() {
-    return dispatcher.nanoTime.getAsLong();
+    return dispatcher.thread.nanoTime();
   }
 
   /** Returns the time of the cluster. */
@@ -339,6 +338,10 @@ final class Reign {
       CompletableFuture<T> future, BiConsumer<@Nullable T, @Nullable Throwable> then) {
     var unused =
         future.whenComplete((result, failure) -> execute(() -> then.accept(result, failure)));
+  }
+
+  <T> CompletableFuture<T> within(Duration timeout, CompletableFuture<T> future) {
+    return dispatcher.thread.within(timeout, future);
   }
 
   void later(long millis, Runnable task) {

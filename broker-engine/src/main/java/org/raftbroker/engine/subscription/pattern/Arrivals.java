@@ -1,6 +1,6 @@
 package org.raftbroker.engine.subscription.pattern;
 
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -57,7 +57,7 @@ final class Arrivals {
       return;
     }
     JournalPosition after = journalEnd.get();
-    Set<Arrival> matched = new HashSet<>();
+    Set<Arrival> matched = new LinkedHashSet<>();
     Subject previous = null;
     for (StoredMessage message : messages) {
       if (!message.subject().equals(previous)) {

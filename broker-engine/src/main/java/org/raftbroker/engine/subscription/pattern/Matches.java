@@ -3,14 +3,9 @@ package org.raftbroker.engine.subscription.pattern;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.protobuf.UnsafeByteOperations;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
@@ -25,6 +20,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,26 +40,20 @@ public final class Matches implements ApplyListener, AutoCloseable {
   /**
    * A read that finds nothing ends after this time, so that the subscription can report progress.
    */
-  static final long WAIT_MILLIS = 3_000;
+  static final Duration WAIT = Duration.ofSeconds(3);
 
   private final List<ReplicatedShard> shards;
   private final List<Arrivals> arrivals;
-  private final ScheduledThreadPoolExecutor reads = threads("pattern-read");
+  private final Scheduler reads;
 
   /** Their own threads, because sweeps wait for the archive. */
-  private final ExecutorService sweeps = threads("pattern-sweep");
+  private final Scheduler sweeps;
 
-  public Matches(List<ReplicatedShard> shards) {
+  public Matches(List<ReplicatedShard> shards, Scheduler scheduler) {
+    this.reads = scheduler.fork("pattern-read", 2);
+    this.sweeps = scheduler.fork("pattern-sweep", 2);
     this.shards = List.copyOf(shards);
     this.arrivals = shards.stream().map(shard -> new Arrivals()).toList();
-  }
-
-  private static ScheduledThreadPoolExecutor threads(String name) {
-    var threads =
-        new ScheduledThreadPoolExecutor(
-            2, task -> new Thread(task, name), new ThreadPoolExecutor.DiscardPolicy());
-    threads.setRemoveOnCancelPolicy(true);
-    return threads;
   }
 
   /**
@@ -74,13 +64,6 @@ public final class Matches implements ApplyListener, AutoCloseable {
     return completedFuture(question)
         .thenComposeAsync(this::readNow, reads)
         .exceptionally(Matches::refusal);
-  }
-
-  /** Returns an executor that runs its tasks after a pause. */
-  Executor after(long millis) {
-    return task -> {
-      var unused = reads.schedule(task, millis, TimeUnit.MILLISECONDS);
-    };
   }
 
   private static MatchAnswer refusal(Throwable failure) {
@@ -135,12 +118,12 @@ public final class Matches implements ApplyListener, AutoCloseable {
       if (!waits) {
         return new JournalRead(shard, page).messages();
       }
-      Future<?> timeout = reads.schedule(arrival::close, WAIT_MILLIS, TimeUnit.MILLISECONDS);
+      Scheduler.Timer timeout = reads.schedule(WAIT, arrival::close);
       return arrival
           .position()
           .thenComposeAsync(
               quietUpTo -> {
-                timeout.cancel(false);
+                timeout.cancel();
                 return follow(shard, pattern, page.next().atLeast(quietUpTo), false);
               },
               reads);
@@ -192,7 +175,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
 
   @Override
   public void close() {
-    reads.shutdownNow();
-    sweeps.shutdownNow();
+    reads.close();
+    sweeps.close();
   }
 }

@@ -32,7 +32,7 @@ public final class PatternSubscription {
   private final boolean progress;
   private final PatternPosition.Builder position;
   private final BitSet idle = new BitSet();
-  private long sentNanos = System.nanoTime();
+  private long sentNanos;
   private boolean started;
   private volatile boolean closed;
 
@@ -47,6 +47,7 @@ public final class PatternSubscription {
     this.position = from.toBuilder();
     this.progress = progress;
     this.outbound = outbound;
+    this.sentNanos = wildcards.scheduler.nanoTime();
     idle.set(0, from.getShardsCount());
   }
 
@@ -111,9 +112,9 @@ public final class PatternSubscription {
       position.setShards(shard, answer.getNext());
     }
     if (sent > 0) {
-      sentNanos = System.nanoTime();
+      sentNanos = wildcards.scheduler.nanoTime();
       wildcards.observer.onDelivered(sent, bytes);
-    } else if (System.nanoTime() - sentNanos > PROGRESS_NANOS) {
+    } else if (wildcards.scheduler.nanoTime() - sentNanos > PROGRESS_NANOS) {
       sendProgress();
     }
     outbound.flush();
@@ -123,7 +124,7 @@ public final class PatternSubscription {
 
   private void sendProgress() {
     if (progress && isReady()) {
-      sentNanos = System.nanoTime();
+      sentNanos = wildcards.scheduler.nanoTime();
       outbound.sendBroadcast(
           MessageResponse.newBuilder()
               .setProgress(Progress.getDefaultInstance())

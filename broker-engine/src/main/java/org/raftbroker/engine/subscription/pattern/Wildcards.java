@@ -6,6 +6,7 @@ import static java.util.concurrent.CompletableFuture.failedFuture;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
@@ -29,13 +30,14 @@ import org.raftbroker.proto.peer.PatternPosition;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.time.Scheduler;
 
 /** This node's subscriptions of patterns. Any thread; nothing blocks. */
 public final class Wildcards {
   /** For so long, the replicas of a shard are tried in turn; longer than an election takes. */
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  private static final long RETRY_MILLIS = 100;
+  private static final Duration RETRY = Duration.ofMillis(100);
 
   /** Most bytes of broadcasts that may wait for event loops, counted once for each subscription. */
   private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
@@ -50,6 +52,7 @@ public final class Wildcards {
   }
 
   final InstantSource clock;
+  final Scheduler scheduler;
   final DeliveryObserver observer;
 
   private final Shards shards;
@@ -70,11 +73,13 @@ public final class Wildcards {
       Matches here,
       Elsewhere elsewhere,
       InstantSource clock,
+      Scheduler scheduler,
       DeliveryObserver observer) {
     this.shards = shards;
     this.here = here;
     this.elsewhere = elsewhere;
     this.clock = clock;
+    this.scheduler = scheduler;
     this.observer = observer;
     this.turns = new AtomicIntegerArray(shards.all().size());
   }
@@ -177,11 +182,10 @@ public final class Wildcards {
         .exceptionallyCompose(
             failure -> {
               turns.compareAndSet(shard, turn, turn + 1);
-              long sinceNanos = failedNanos == 0 ? System.nanoTime() | 1 : failedNanos;
-              return System.nanoTime() - sinceNanos > PATIENCE_NANOS
+              long sinceNanos = failedNanos == 0 ? scheduler.nanoTime() | 1 : failedNanos;
+              return scheduler.nanoTime() - sinceNanos > PATIENCE_NANOS
                   ? failedFuture(BrokerException.of(failure, Reason.NO_QUORUM))
-                  : completedFuture(question)
-                      .thenComposeAsync(again -> read(again, sinceNanos), here.after(RETRY_MILLIS));
+                  : scheduler.after(RETRY).thenCompose(over -> read(question, sinceNanos));
             });
   }
 

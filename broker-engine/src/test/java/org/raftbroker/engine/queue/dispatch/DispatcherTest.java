@@ -23,9 +23,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -62,6 +60,9 @@ import org.raftbroker.proto.peer.Verdict;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.time.ClockedScheduler;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 
 /**
  * One dispatcher with a real store, and workers that speak its frames. It has room for 64 lanes.
@@ -72,7 +73,7 @@ final class DispatcherTest {
 
   private final LeaderOfOne leader;
   private final Dispatcher dispatcher;
-  private final ScheduledExecutorService census = Executors.newSingleThreadScheduledExecutor();
+  private final Scheduler census = SystemScheduler.create("census", 1);
   private final AtomicLong skippedNanos = new AtomicLong();
   private final AtomicLong frozenNanos = new AtomicLong();
   private long sessions;
@@ -83,9 +84,11 @@ final class DispatcherTest {
         new Dispatcher(
             leader.shard,
             leader,
-            () ->
-                (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
-                    + skippedNanos.get(),
+            new ClockedScheduler(
+                census,
+                () ->
+                    (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
+                        + skippedNanos.get()),
             256,
             census);
     leader.listen(messages -> dispatcher.onApplied());
@@ -95,7 +98,7 @@ final class DispatcherTest {
   @AfterEach
   void close() {
     dispatcher.close();
-    census.shutdownNow();
+    census.close();
     leader.close();
   }
 

@@ -40,7 +40,7 @@ final class MatchesTest {
 
   MatchesTest(@TempDir Path directory) {
     leader = new LeaderOfOne(directory, JOURNAL_BYTES);
-    matches = new Matches(List.of(leader.shard));
+    matches = new Matches(List.of(leader.shard), leader.timer);
     leader.listen(messages -> matches.onApplied(0, messages));
   }
 

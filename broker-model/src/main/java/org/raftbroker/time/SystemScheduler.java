@@ -1,0 +1,83 @@
+package org.raftbroker.time;
+
+import java.time.Duration;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.random.RandomGenerator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The scheduler of a real node.
+ *
+ * @param threads for example an event loop; must reject tasks only after its shutdown
+ */
+public record SystemScheduler(ScheduledExecutorService threads) implements Scheduler {
+  private static final Logger log = LoggerFactory.getLogger(SystemScheduler.class);
+
+  /** Returns a scheduler with daemon threads of this name, which start with its first tasks. */
+  public static Scheduler create(String name, int threads) {
+    var pool =
+        new ScheduledThreadPoolExecutor(
+            threads,
+            task -> {
+              Thread thread = new Thread(task, name);
+              thread.setDaemon(true);
+              return thread;
+            });
+    pool.setRemoveOnCancelPolicy(true);
+    return new SystemScheduler(pool);
+  }
+
+  @Override
+  public long nanoTime() {
+    return System.nanoTime();
+  }
+
+  @Override
+  public RandomGenerator random() {
+    return ThreadLocalRandom.current();
+  }
+
+  @Override
+  public void execute(Runnable task) {
+    try {
+      threads.execute(() -> run(task));
+    } catch (RejectedExecutionException closed) {
+      log.atDebug().log("a task arrived after the shutdown");
+    }
+  }
+
+  @Override
+  public Timer schedule(Duration delay, Runnable task) {
+    try {
+      Future<?> future = threads.schedule(() -> run(task), delay.toNanos(), TimeUnit.NANOSECONDS);
+      return () -> future.cancel(false);
+    } catch (RejectedExecutionException closed) {
+      return () -> {};
+    }
+  }
+
+  /** Reports a failure, which the executor would hide in a future. */
+  private static void run(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException | Error e) {
+      log.atError().setCause(e).log("a task failed unexpectedly");
+    }
+  }
+
+  @Override
+  public Scheduler fork(String name, int count) {
+    return create(name, count);
+  }
+
+  @Override
+  public void close() {
+    threads.shutdownNow();
+  }
+}
