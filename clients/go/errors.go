@@ -22,7 +22,7 @@ type Error struct {
 	Reason string
 	// Message is for people; it may change between versions.
 	Message string
-	// Metadata has details of the reason. For KEY_REUSED, "id" is the id of the message that was published with the key.
+	// Metadata has details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key.
 	Metadata map[string]string
 	// RetryAfter is how long the node wants the client to wait before it repeats the call; 0 if it gave no time.
 	RetryAfter time.Duration

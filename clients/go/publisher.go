@@ -40,7 +40,7 @@ var (
 // node, in order, and are still published exactly once.
 //
 // Messages of one subject get their ids in the order of the calls. The exception is a message that a node refuses for the
-// moment (TOO_MANY_PENDING, BACKLOG_FULL): it is sent again after the accepted ones. Any goroutine may publish.
+// moment (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is sent again after the accepted ones. Any goroutine may publish.
 type Publisher struct {
 	client *Client
 	window *semaphore.Weighted

@@ -220,7 +220,7 @@ final class Driver {
       case "fail" -> throw new IllegalStateException("boom");
       case "choose" -> {
         if (delivery.attempt() > 1) {
-          delivery.park("hopeless");
+          delivery.deadLetter("hopeless");
         } else if (released.getAndSet(true)) {
           delivery.retry(Duration.ofMillis(1), "later");
         } else {

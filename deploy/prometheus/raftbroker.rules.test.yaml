@@ -711,7 +711,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'broker_errors_total{job="raftbroker", instance="n1:1", method="Publish", code="INVALID_ARGUMENT", reason="SUBJECT_INVALID"}', values: '0+60x40'}
-      - {series: 'broker_errors_total{job="raftbroker", instance="n1:1", method="Publish", code="INVALID_ARGUMENT", reason="KEY_INVALID"}', values: '0+1x40'}
+      - {series: 'broker_errors_total{job="raftbroker", instance="n1:1", method="Publish", code="INVALID_ARGUMENT", reason="IDEMPOTENCY_KEY_INVALID"}', values: '0+1x40'}
       - {series: 'broker_errors_total{job="raftbroker", instance="n1:1", method="Fetch", code="NOT_FOUND", reason="ID_NOT_PUBLISHED"}', values: '0+6000x40'}
       - {series: 'broker_messages_published_total{job="raftbroker", instance="n1:1"}', values: '0+3000x40'}
       - {series: 'broker_messages_fetched_total{job="raftbroker", instance="n1:1"}', values: '0+3000x40'}
@@ -899,9 +899,9 @@ tests:
   - name: "RaftBrokerGroupHasDeadLetters: the first value is a dead letter; a change of leader; it is dropped"
     interval: 1m
     input_series:
-      - {series: 'broker_group_parked_messages{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '_x5 1x4 stale'}
-      - {series: 'broker_group_parked_messages{job="raftbroker", instance="n2:1", group="billing", shard="0"}', values: '_x11 1x4 0x10'}
-      - {series: 'broker_group_parked_messages{job="raftbroker", instance="n3:1", group="billing", shard="1"}', values: '0x30'}
+      - {series: 'broker_group_dead_letters{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '_x5 1x4 stale'}
+      - {series: 'broker_group_dead_letters{job="raftbroker", instance="n2:1", group="billing", shard="0"}', values: '_x11 1x4 0x10'}
+      - {series: 'broker_group_dead_letters{job="raftbroker", instance="n3:1", group="billing", shard="1"}', values: '0x30'}
     alert_rule_test:
       - {alertname: RaftBrokerGroupHasDeadLetters, eval_time: 4m, exp_alerts: []}
       - alertname: RaftBrokerGroupHasDeadLetters

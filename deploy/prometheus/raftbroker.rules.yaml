@@ -274,7 +274,7 @@ groups:
         expr: >-
           sum by (job, reason) (
             job_code_reason:broker_errors:rate5m{
-              reason=~"NO_QUORUM|SHARD_STOPPED|DISK_FULL|BACKLOG_FULL|ARCHIVE_UNAVAILABLE|ARCHIVE_NOT_OPEN"}
+              reason=~"NO_QUORUM|REPLICA_UNAVAILABLE|DISK_FULL|ARCHIVE_BACKLOG_FULL|ARCHIVE_UNAVAILABLE|ARCHIVE_NOT_OPEN"}
           ) > 0.1
         for: 5m
         labels:
@@ -358,7 +358,7 @@ groups:
           runbook: docs/operations.md#a-group-stands-still
       # The number, not its increase: a new series has no increase, and each dead letter needs a decision.
       - alert: RaftBrokerGroupHasDeadLetters
-        expr: sum by (job, group) (max by (job, group, shard) (max_over_time(broker_group_parked_messages[3m]))) > 0
+        expr: sum by (job, group) (max by (job, group, shard) (max_over_time(broker_group_dead_letters[3m]))) > 0
         for: 1m
         labels:
           severity: ticket

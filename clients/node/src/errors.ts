@@ -7,7 +7,7 @@ export class BrokerError extends Error {
   override readonly name = "BrokerError";
   /** One of the reasons in docs/errors.md, for example SUBJECT_INVALID; empty if no node gave one. */
   readonly reason: string;
-  /** Details of the reason. For KEY_REUSED, "id" is the id of the message that was published with the key. */
+  /** Details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key. */
   readonly metadata: Readonly<Record<string, string>>;
   /** How many milliseconds the node wants the client to wait before it repeats the call; 0 if it gave no time. */
   readonly retryAfterMillis: number;

@@ -47,7 +47,7 @@ function isOverdue(message: Pending): boolean {
  *     console.log(await id);
  *
  * Messages of one subject get their ids in the order of the calls. The exception is a message that a node refuses for the
- * moment (TOO_MANY_PENDING, BACKLOG_FULL): it is sent again after the accepted ones.
+ * moment (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is sent again after the accepted ones.
  */
 export class Publisher {
   /** In the order in which they are sent; answers arrive in the same order. */

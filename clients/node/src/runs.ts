@@ -138,7 +138,7 @@ export class Runs {
   private settle(run: Held, settlement: Settlement): void {
     run.unanswered.set(settlement.lease!.id, settlement);
     this.unsent.push(settlement);
-    if (settlement.action !== Action.DONE) {
+    if (settlement.action !== Action.ACK) {
       run.left = [];
     }
   }

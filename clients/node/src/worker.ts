@@ -195,7 +195,7 @@ export abstract class Worker {
       signal,
       retry: (reason, millis) => void (chosen = settlementOf(lease, Action.RETRY, millis, reason)),
       release: (millis) => void (chosen = settlementOf(lease, Action.RELEASE, millis)),
-      park: (reason) => void (chosen = settlementOf(lease, Action.PARK, 0, reason)),
+      park: (reason) => void (chosen = settlementOf(lease, Action.DEAD_LETTER, 0, reason)),
       extend: (millis) => {
         this.runs.extend(settlementOf(lease, Action.EXTEND, millis));
         this.onChange();
@@ -216,7 +216,7 @@ export abstract class Worker {
       queueMicrotask(() => (this.options.onFailure ?? warn)(error, message));
     }
     this.handling--;
-    this.runs.finish(chosen ?? settlementOf(lease, Action.DONE));
+    this.runs.finish(chosen ?? settlementOf(lease, Action.ACK));
     this.changed();
   }
 }

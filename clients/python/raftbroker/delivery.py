@@ -47,7 +47,7 @@ class Delivery(Message):
 
     def park(self, reason: str) -> None:
         """Makes the message a dead letter, without further attempts."""
-        self._choices.append(self._settlement(Settlement.PARK, 0, reason))
+        self._choices.append(self._settlement(Settlement.DEAD_LETTER, 0, reason))
 
     def extend(self, seconds: float = 0) -> None:
         """Begins the lease again, without waiting for an answer; 0: the group's lease. The worker never does this by

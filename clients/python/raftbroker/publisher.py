@@ -43,7 +43,7 @@ class Publisher:
             id = await answer
 
     Messages of one subject get their ids in the order of the calls. The exception is a message that a node refuses for
-    the moment (TOO_MANY_PENDING, BACKLOG_FULL): it is sent again after the accepted ones.
+    the moment (TOO_MANY_PENDING, ARCHIVE_BACKLOG_FULL): it is sent again after the accepted ones.
     """
 
     def __init__(self, nodes: Nodes, requests: Requests) -> None:

@@ -29,7 +29,6 @@ final class ArchitectureTest {
   private static final String ROOT = "org.raftbroker.";
   private static final String PROTOBUF = "com.google.protobuf..";
   private static final String PUBLIC_CONTRACT = "org.raftbroker.proto";
-  private static final String ADMIN_CONTRACT = "org.raftbroker.proto.admin";
   private static final String LOG_FORMAT = "org.raftbroker.proto.log";
   private static final String GRPC = "io.grpc..";
   private static final String RICH_ERRORS = "com.google.rpc..";
@@ -46,13 +45,13 @@ final class ArchitectureTest {
   static final ArchRule message =
       mayKnow("message", PROTOBUF, PUBLIC_CONTRACT, "org.raftbroker.proto.peer");
 
-  @ArchTest static final ArchRule group = mayKnow("group", PROTOBUF, ADMIN_CONTRACT, LOG_FORMAT);
+  @ArchTest static final ArchRule group = mayKnow("group", PROTOBUF, LOG_FORMAT);
 
   @ArchTest static final ArchRule config = mayKnow("config");
 
   @ArchTest static final ArchRule tls = mayKnow("tls", "javax.net.ssl..");
 
-  @ArchTest static final ArchRule storage = mayKnow("storage", ours("group"), ADMIN_CONTRACT);
+  @ArchTest static final ArchRule storage = mayKnow("storage", ours("group"), LOG_FORMAT);
 
   @ArchTest
   static final ArchRule rocksdb =
@@ -60,7 +59,6 @@ final class ArchitectureTest {
           "storage.rocksdb",
           ours("storage"),
           ours("group"),
-          ADMIN_CONTRACT,
           LOG_FORMAT,
           PROTOBUF,
           LOGGING,
@@ -101,7 +99,7 @@ final class ArchitectureTest {
   /** Of the stores, this package knows only values: remembered answers and adopted subjects. */
   @ArchTest
   static final ArchRule command =
-      mayKnow("raft.command", ours("storage"), ours("group"), PROTOBUF, ADMIN_CONTRACT, LOG_FORMAT);
+      mayKnow("raft.command", ours("storage"), ours("group"), PROTOBUF, LOG_FORMAT);
 
   @ArchTest
   static final ArchRule placement =
@@ -116,12 +114,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule apply =
       mayKnow(
-          "raft.apply",
-          ours("raft.command"),
-          ours("storage"),
-          ours("group"),
-          ADMIN_CONTRACT,
-          PROTOBUF);
+          "raft.apply", ours("raft.command"), ours("storage"), ours("group"), LOG_FORMAT, PROTOBUF);
 
   /**
    * The same view and entry must give the same answer: no disk, clock, threads, log or randomness.
@@ -177,7 +170,7 @@ final class ArchitectureTest {
           "org.raftbroker.proto.cluster",
           ours("raft.placement"),
           ours("group"),
-          ADMIN_CONTRACT,
+          LOG_FORMAT,
           ours("raft.rpc"),
           ours("raft"),
           ours("raft.command"),

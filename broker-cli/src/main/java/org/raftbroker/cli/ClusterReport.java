@@ -108,9 +108,9 @@ final class ClusterReport {
         .map(Placed::replica)
         .map(
             leader ->
-                Quantity.count(leader.getBacklogMessages(), "message")
+                Quantity.count(leader.getArchiveBacklogMessages(), "message")
                     + ", "
-                    + Quantity.size(leader.getBacklogBytes()))
+                    + Quantity.size(leader.getArchiveBacklogBytes()))
         .orElse(UNKNOWN);
   }
 
@@ -194,8 +194,8 @@ final class ClusterReport {
         "snapshotIndex", replica.getSnapshotIndex(),
         "subjects", replica.getSubjects(),
         "storeBytes", replica.getStoreBytes(),
-        "backlogMessages", replica.getBacklogMessages(),
-        "backlogBytes", replica.getBacklogBytes(),
+        "backlogMessages", replica.getArchiveBacklogMessages(),
+        "backlogBytes", replica.getArchiveBacklogBytes(),
         "archivedIndex", replica.getArchivedIndex(),
         "problem", replica.getProblem());
   }

@@ -78,7 +78,8 @@ record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDe
     return shards().stream()
         .flatMap(shard -> shard.replicas().stream())
         .map(Placed::replica)
-        .anyMatch(replica -> replica.getArchivedIndex() >= 0 || replica.getBacklogMessages() > 0);
+        .anyMatch(
+            replica -> replica.getArchivedIndex() >= 0 || replica.getArchiveBacklogMessages() > 0);
   }
 
   Optional<MemberView> member(String id) {

@@ -97,7 +97,7 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
   @Override
   public void settled(
       Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {
-    if (refusal == null || settlement.getAction() != Settlement.Action.DONE) {
+    if (refusal == null || settlement.getAction() != Settlement.Action.ACK) {
       return;
     }
     String message =

@@ -63,7 +63,7 @@ final class DeadLettersCommand {
                 letter.getSubject(),
                 letter.getId(),
                 letter.getAttempts(),
-                Instant.ofEpochMilli(letter.getParkedAtMillis()),
+                Instant.ofEpochMilli(letter.getDeadLetteredAtMillis()),
                 cell(letter.getWorker()),
                 cell(letter.getReason())),
         DeadLettersCommand::json);

@@ -33,7 +33,7 @@ final class Failure extends RuntimeException {
               "the cluster continues by itself; see 'brokerctl cluster' and --wait-timeout"),
           Map.entry("MOVE_CHANGED", "see 'brokerctl cluster'"),
           Map.entry("NO_QUORUM", "see 'brokerctl cluster' for which nodes are down"),
-          Map.entry("SHARD_STOPPED", "see 'brokerctl cluster' for the cause"),
+          Map.entry("REPLICA_UNAVAILABLE", "see 'brokerctl cluster' for the cause"),
           Map.entry("SHUTTING_DOWN", "name other nodes in --server"));
 
   private final String code;

@@ -41,16 +41,16 @@ final class GroupOptions {
   @Nullable Duration retryMax;
 
   @Option(
-      names = "--stop-when-parked",
+      names = "--stop-on-dead-letter",
       description =
           "A dead letter stops its subject until it is resent or dropped. Turn it off with"
-              + " --stop-when-parked=false.")
-  @Nullable Boolean stopWhenParked;
+              + " --stop-on-dead-letter=false.")
+  @Nullable Boolean stopOnDeadLetter;
 
   GroupSettings.Builder settings() {
     GroupSettings.Builder settings = GroupSettings.newBuilder();
     if (run != null) {
-      settings.setRun(run);
+      settings.setMaxBatchSize(run);
     }
     if (lease != null) {
       settings.setLeaseMillis(lease.toMillis());
@@ -64,8 +64,8 @@ final class GroupOptions {
     if (retryMax != null) {
       settings.setRetryMaxMillis(retryMax.toMillis());
     }
-    if (stopWhenParked != null) {
-      settings.setStopWhenParked(stopWhenParked);
+    if (stopOnDeadLetter != null) {
+      settings.setStopOnDeadLetter(stopOnDeadLetter);
     }
     return settings;
   }

@@ -32,17 +32,17 @@ final class GroupReport {
         "oldest: " + (counted ? oldest : UNCOUNTED),
         "stopped subjects: " + (counted ? group.getStoppedSubjects() : UNCOUNTED),
         "in flight: " + group.getInFlight(),
-        "parked: " + group.getParked(),
+        "parked: " + group.getDeadLetters(),
         "workers: " + group.getWorkers(),
         "created: " + Instant.ofEpochMilli(group.getCreatedAtMillis()),
         "unordered: " + yesOrNo(settings.getUnordered()),
-        "fair tokens: " + settings.getFairTokens(),
-        "run: " + settings.getRun(),
+        "fair tokens: " + settings.getFairnessDepth(),
+        "run: " + settings.getMaxBatchSize(),
         "lease: " + duration(settings.getLeaseMillis()),
         "max attempts: " + settings.getMaxAttempts(),
         "retry min: " + duration(settings.getRetryMinMillis()),
         "retry max: " + duration(settings.getRetryMaxMillis()),
-        "stop when parked: " + yesOrNo(settings.getStopWhenParked()));
+        "stop on dead letter: " + yesOrNo(settings.getStopOnDeadLetter()));
   }
 
   /** Returns the cells below {@link #TITLES}. */
@@ -52,7 +52,7 @@ final class GroupReport {
         group.getCountedAtMillis() == 0 ? "?" : group.getBacklog(),
         group.getOldestAgeMillis() == 0 ? "-" : age(group),
         group.getInFlight(),
-        group.getParked(),
+        group.getDeadLetters(),
         group.getWorkers(),
         yesOrNo(group.getSettings().getPaused()),
         String.join(",", group.getSettings().getSubjectsList()));

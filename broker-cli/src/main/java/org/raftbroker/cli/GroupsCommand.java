@@ -55,13 +55,13 @@ final class GroupsCommand {
                   "Many workers may hold messages of one subject, in any order. Cannot be changed.")
           boolean unordered,
       @Option(
-              names = "--fair-tokens",
+              names = "--fairness-depth",
               paramLabel = "N",
               description =
                   "Subjects with the same first N tokens take their turns together: with 2, each"
                       + " jobs.TENANT gets the same share. Cannot be changed. Default: 0, each"
                       + " subject takes its own turn.")
-          int fairTokens,
+          int fairnessDepth,
       @Option(names = "--paused", description = "Deliver nothing until 'groups resume'.")
           boolean paused,
       @Mixin GroupOptions options)
@@ -71,7 +71,7 @@ final class GroupsCommand {
             .settings()
             .addAllSubjects(subjects)
             .setUnordered(unordered)
-            .setFairTokens(fairTokens)
+            .setFairnessDepth(fairnessDepth)
             .setPaused(paused);
     print(parent.servers().patient().groups().create(group.name, settings.build(), from));
   }
@@ -147,7 +147,7 @@ final class GroupsCommand {
   void delete(@Mixin Named group, @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
     if (confirmation.needed(parent.terminal)) {
-      long parked = Servers.answer(groups().describe(group.name)).getParked();
+      long parked = Servers.answer(groups().describe(group.name)).getDeadLetters();
       confirmation.ask(
           parent.terminal,
           "group",

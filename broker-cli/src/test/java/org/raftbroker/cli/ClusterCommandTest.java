@@ -237,8 +237,8 @@ class ClusterCommandTest {
 
   private static Replica backlog(Replica replica, long messages, long bytes) {
     return replica.toBuilder()
-        .setBacklogMessages(messages)
-        .setBacklogBytes(bytes)
+        .setArchiveBacklogMessages(messages)
+        .setArchiveBacklogBytes(bytes)
         .setArchivedIndex(41)
         .build();
   }

@@ -121,7 +121,7 @@ public final class Cursor {
     boolean isHeld = before != null && isNext && step.attempt() == before.failures + 1;
     boolean allowed =
         switch (step.kind()) {
-          case DONE, RETRY, RELEASE, PARK -> isHeld;
+          case ACK, RETRY, RELEASE, DEAD_LETTER -> isHeld;
           case SKIP -> isNext && step.until() >= id;
           case SEEK -> id >= 1;
           case DROP, RESEND -> id == stoppedId && isStopped();
@@ -136,13 +136,13 @@ public final class Cursor {
   private void change(Group group, Step step, int failures, LongConsumer forgiven) {
     long id = step.id();
     switch (step.kind()) {
-      case DONE -> settle(id, id, forgiven);
+      case ACK -> settle(id, id, forgiven);
       case SKIP -> settle(id, step.until(), forgiven);
       case RETRY -> reopen(id, step.attempt(), step.until(), forgiven);
       case RELEASE -> reopen(id, failures, step.until(), kept -> {});
-      case PARK -> {
+      case DEAD_LETTER -> {
         settle(id, id, forgiven);
-        stoppedId = group.settings().getStopWhenParked() ? id : 0;
+        stoppedId = group.settings().getStopOnDeadLetter() ? id : 0;
       }
       case SEEK -> {
         close(0, open.size(), forgiven);

@@ -4,8 +4,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
-import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.log.LogGroup;
+import org.raftbroker.proto.log.LogGroupSettings;
 
 /**
  * A queue of the messages of some subjects, as one shard knows it. Shard 0 has the original and the
@@ -17,17 +17,17 @@ import org.raftbroker.proto.log.LogGroup;
  * @param revision new with each change; never {@link #NO_REVISION}
  * @param startMillis a subject without a cursor starts with the messages published at or after this
  *     log time
- * @param parked the number of dead letters in this shard
+ * @param deadLetters the number of dead letters in this shard
  */
 public record Group(
     String name,
-    GroupSettings settings,
+    LogGroupSettings settings,
     long id,
     long epoch,
     long revision,
     long createdAtMillis,
     long startMillis,
-    long parked) {
+    long deadLetters) {
   /** The revision of a group that does not exist. */
   public static final long NO_REVISION = 0;
 
@@ -35,8 +35,13 @@ public record Group(
     return group == null ? NO_REVISION : group.revision;
   }
 
+  /** Returns its subjects and patterns, as they were given. */
+  public List<String> subjects() {
+    return settings.getSubjectsList();
+  }
+
   public List<SubjectPattern> patterns() {
-    return settings.getSubjectsList().stream().map(SubjectPattern::accepted).toList();
+    return subjects().stream().map(SubjectPattern::accepted).toList();
   }
 
   /** Returns separate ranges of names that contain all its subjects. */
@@ -45,7 +50,7 @@ public record Group(
   }
 
   public boolean covers(Subject subject) {
-    for (String pattern : settings.getSubjectsList()) {
+    for (String pattern : subjects()) {
       if (SubjectPattern.accepted(pattern).matches(subject)) {
         return true;
       }
@@ -64,19 +69,21 @@ public record Group(
         settings.getRetryMaxMillis(), settings.getRetryMinMillis() << Math.min(attempt - 1, 32));
   }
 
-  public Group withSettings(GroupSettings changed, long newRevision) {
-    return new Group(name, changed, id, epoch, newRevision, createdAtMillis, startMillis, parked);
+  public Group withSettings(LogGroupSettings changed, long newRevision) {
+    return new Group(
+        name, changed, id, epoch, newRevision, createdAtMillis, startMillis, deadLetters);
   }
 
   /** Returns the group without its cursors, starting again at a time. */
   public Group soughtTo(long millis, long newRevision) {
-    return new Group(name, settings, id, newRevision, newRevision, createdAtMillis, millis, parked);
+    return new Group(
+        name, settings, id, newRevision, newRevision, createdAtMillis, millis, deadLetters);
   }
 
   /** Returns the group with the values that differ from shard to shard. */
-  public Group inShard(long ownStartMillis, long ownParked) {
+  public Group inShard(long ownStartMillis, long ownDeadLetters) {
     return new Group(
-        name, settings, id, epoch, revision, createdAtMillis, ownStartMillis, ownParked);
+        name, settings, id, epoch, revision, createdAtMillis, ownStartMillis, ownDeadLetters);
   }
 
   public LogGroup toProto() {
@@ -88,7 +95,7 @@ public record Group(
         .setRevision(revision)
         .setCreatedAtMillis(createdAtMillis)
         .setStartMillis(startMillis)
-        .setParked(parked)
+        .setDeadLetters(deadLetters)
         .build();
   }
 
@@ -101,6 +108,6 @@ public record Group(
         proto.getRevision(),
         proto.getCreatedAtMillis(),
         proto.getStartMillis(),
-        proto.getParked());
+        proto.getDeadLetters());
   }
 }

@@ -3,7 +3,7 @@ package org.raftbroker.group;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogDeadLetter;
 
 /**
  * One change of a group in one subject.
@@ -13,7 +13,8 @@ import org.raftbroker.proto.admin.DeadLetter;
  *     since the Unix epoch; for {@code SKIP}, the last id; for {@code RESEND}, the bytes of the
  *     dead letter
  * @param reason for {@code RETRY}, what went wrong
- * @param deadLetter for {@code PARK}, with the content, because the message may have left the store
+ * @param deadLetter for {@code DEAD_LETTER}, with the content, because the message may have left
+ *     the store
  */
 public record Step(
     Kind kind,
@@ -22,16 +23,16 @@ public record Step(
     int attempt,
     long until,
     String reason,
-    @Nullable DeadLetter deadLetter) {
+    @Nullable LogDeadLetter deadLetter) {
   /** What a step does. */
   public enum Kind {
-    DONE,
+    ACK,
     /** Counts the attempt, and delays the next one. */
     RETRY,
     /** Delays the message without counting the attempt. */
     RELEASE,
     /** Settles the message and stores its dead letter. */
-    PARK,
+    DEAD_LETTER,
     /** Passes ids that have no message (any more), or are before the group's start. */
     SKIP,
     /** Makes the id the next one, and forgets everything else. */
@@ -42,8 +43,8 @@ public record Step(
     RESEND
   }
 
-  public static Step done(Subject subject, long id, int attempt) {
-    return new Step(Kind.DONE, subject, id, attempt, 0, "", null);
+  public static Step ack(Subject subject, long id, int attempt) {
+    return new Step(Kind.ACK, subject, id, attempt, 0, "", null);
   }
 
   public static Step retry(Subject subject, long id, int attempt, long atMillis, String reason) {
@@ -54,9 +55,9 @@ public record Step(
     return new Step(Kind.RELEASE, subject, id, attempt, atMillis, "", null);
   }
 
-  public static Step park(DeadLetter letter) {
+  public static Step deadLetter(LogDeadLetter letter) {
     return new Step(
-        Kind.PARK,
+        Kind.DEAD_LETTER,
         Subject.accepted(letter.getSubject()),
         letter.getId(),
         letter.getAttempts(),

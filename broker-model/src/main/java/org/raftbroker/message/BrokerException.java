@@ -8,8 +8,8 @@ import org.raftbroker.proto.peer.RefusalAnswer;
 
 /**
  * A refusal that the client receives: a reason for programs, a message for people that names the
- * input, the limit and the fix, and metadata, such as the first id for {@link Reason#KEY_REUSED}.
- * Not for internal errors.
+ * input, the limit and the fix, and metadata, such as the first id for {@link
+ * Reason#IDEMPOTENCY_KEY_REUSED}. Not for internal errors.
  */
 public final class BrokerException extends RuntimeException {
   private static final long serialVersionUID = 1L;
@@ -49,7 +49,7 @@ public final class BrokerException extends RuntimeException {
         Stream.of(Reason.values())
             .filter(known -> known.name().equals(proto.getReason()))
             .findFirst()
-            .orElse(Reason.NO_QUORUM),
+            .orElse(Reason.REPLICA_UNAVAILABLE),
         proto.getText());
   }
 

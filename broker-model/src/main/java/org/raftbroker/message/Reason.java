@@ -8,7 +8,7 @@ public enum Reason {
   ID_INVALID,
   EXPIRATION_INVALID,
   HEADERS_INVALID,
-  KEY_INVALID,
+  IDEMPOTENCY_KEY_INVALID,
   COUNT_INVALID,
   BATCH_INVALID,
   START_INVALID,
@@ -22,16 +22,18 @@ public enum Reason {
   ID_RESERVED,
   MESSAGE_EXPIRED,
   MESSAGE_REMOVED,
-  KEY_REUSED,
+  IDEMPOTENCY_KEY_REUSED,
   BODY_TOO_LARGE,
   TOO_MANY_PENDING,
   TOO_MANY_STREAMS,
-  TOO_MUCH_UNREAD,
+  SLOW_CONSUMER,
   NOT_A_PEER,
   NO_QUORUM,
+  TIMED_OUT,
+  CONFLICT,
   SHUTTING_DOWN,
-  SHARD_STOPPED,
-  BACKLOG_FULL,
+  REPLICA_UNAVAILABLE,
+  ARCHIVE_BACKLOG_FULL,
   DISK_FULL,
   ARCHIVE_NOT_OPEN,
   ARCHIVE_UNAVAILABLE,
@@ -56,5 +58,13 @@ public enum Reason {
   SETTLEMENT_INVALID,
   SETTLED_OUT_OF_ORDER,
   LEASE_LOST,
-  DEAD_LETTER_NOT_FOUND,
+  DEAD_LETTER_NOT_FOUND;
+
+  /**
+   * Returns whether a shard or one of its replicas did not serve the request, so that another
+   * replica or the next leader may. The request may have taken effect.
+   */
+  public boolean isOutage() {
+    return this == NO_QUORUM || this == TIMED_OUT || this == REPLICA_UNAVAILABLE;
+  }
 }

@@ -163,7 +163,7 @@ final class GroupCommit {
                 "shard %s has had no leader for %s ms: too few of its replicas are up or reachable"
                     + " from this node%s; retry later",
                 shard, leaders.leaderlessMillis(), own == null ? "" : "; here, " + own))
-        : new BrokerException(Reason.SHARD_STOPPED, problem);
+        : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem);
   }
 
   // -- sending: under the lock, so that submissions leave in the order of their sequences
@@ -298,7 +298,7 @@ final class GroupCommit {
         if (flight.attempts > 1) {
           lost =
               new BrokerException(
-                  Reason.NO_QUORUM,
+                  Reason.TIMED_OUT,
                   "shard " + shard + " no longer knows whether this was applied; retry");
           done = giveUpFlights();
           attempts = sendWhatMayGo();
@@ -408,7 +408,7 @@ final class GroupCommit {
 
   private BrokerException timedOut() {
     return new BrokerException(
-        Reason.NO_QUORUM,
+        Reason.TIMED_OUT,
         String.format(
             "not acknowledged by a majority of shard %s within %s ms; it may still succeed: retry"
                 + " with the same idempotency key",

@@ -17,7 +17,7 @@ import org.raftbroker.config.ConfigSection;
  * @param maxBatchMessages most messages in one batch; always 4096. Limits the work of one apply
  * @param maxPendingBytes most bytes of unacknowledged messages on this node, per shard; 1 MiB to 1
  *     GiB, default 16 MiB. Above it, publishes are refused with TOO_MANY_PENDING
- * @param commitTimeout how long a publish waits for a majority before it is refused with NO_QUORUM;
+ * @param commitTimeout how long a publish waits for a majority before it is refused with TIMED_OUT;
  *     always 10 s, which is longer than an election. A client that wants to wait less sets a
  *     deadline for its call
  */

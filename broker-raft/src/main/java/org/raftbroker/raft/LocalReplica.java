@@ -185,7 +185,7 @@ final class LocalReplica implements ShardQueries {
 
   private static BrokerException stopped(StoreException e) {
     return new BrokerException(
-        Reason.SHARD_STOPPED, String.valueOf(e.getMessage()) + "; retry at another node");
+        Reason.REPLICA_UNAVAILABLE, String.valueOf(e.getMessage()) + "; retry at another node");
   }
 
   @Override
@@ -207,7 +207,7 @@ final class LocalReplica implements ShardQueries {
             run -> {
               if (run.isShortOf(knownHead)) {
                 throw new BrokerException(
-                    Reason.SHARD_STOPPED,
+                    Reason.REPLICA_UNAVAILABLE,
                     String.format(
                         "this replica of shard %s has lost messages and is being rebuilt; retry at"
                             + " another node",
@@ -343,6 +343,6 @@ final class LocalReplica implements ShardQueries {
         ? new BrokerException(
             Reason.NO_QUORUM,
             "no majority of shard " + number + " confirmed the newest state; retry later")
-        : new BrokerException(Reason.SHARD_STOPPED, problem + "; retry at another node");
+        : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem + "; retry at another node");
   }
 }

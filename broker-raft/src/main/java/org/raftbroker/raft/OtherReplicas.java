@@ -141,8 +141,6 @@ final class OtherReplicas {
 
   /** Returns whether the reason lies in the replica, so that another one may answer. */
   private static boolean isOfTheReplica(Reason reason) {
-    return reason == Reason.SHARD_STOPPED
-        || reason == Reason.SHUTTING_DOWN
-        || reason == Reason.NO_QUORUM;
+    return reason.isOutage() || reason == Reason.SHUTTING_DOWN;
   }
 }

@@ -344,7 +344,7 @@ public final class ReplicatedShard implements Shard {
             .apply(local)
             .exceptionallyCompose(
                 failure ->
-                    BrokerException.reasonOf(failure) == Reason.SHARD_STOPPED
+                    BrokerException.reasonOf(failure) == Reason.REPLICA_UNAVAILABLE
                         ? others.ask(question)
                         : CompletableFuture.failedFuture(failure))
         : others.ask(question);

@@ -24,10 +24,10 @@ import org.raftbroker.storage.StoreException;
  * reads them. Any thread; nothing blocks, except where noted. Futures complete on a thread of the
  * shard (its apply thread, or that of a peer connection), which dependent actions must not block.
  *
- * <p>Failures are {@link BrokerException}s: {@link Reason#NO_QUORUM} (a publish may or may not have
- * been applied), {@link Reason#TOO_MANY_PENDING}, {@link Reason#DISK_FULL}, {@link
- * Reason#SHUTTING_DOWN}, {@link Reason#SHARD_STOPPED}, and with an archive also {@link
- * Reason#ARCHIVE_NOT_OPEN} and {@link Reason#BACKLOG_FULL}.
+ * <p>Failures are {@link BrokerException}s: {@link Reason#NO_QUORUM} and {@link Reason#TIMED_OUT}
+ * (a publish may or may not have been applied), {@link Reason#TOO_MANY_PENDING}, {@link
+ * Reason#DISK_FULL}, {@link Reason#SHUTTING_DOWN}, {@link Reason#REPLICA_UNAVAILABLE}, and with an
+ * archive also {@link Reason#ARCHIVE_NOT_OPEN} and {@link Reason#ARCHIVE_BACKLOG_FULL}.
  */
 public interface Shard extends ShardQueries {
   /** Returns the shard's number, from 0 to the number of shards - 1. */
@@ -55,7 +55,7 @@ public interface Shard extends ShardQueries {
             lastId -> {
               if (lastId == 0) {
                 throw new BrokerException(
-                    Reason.BACKLOG_FULL,
+                    Reason.ARCHIVE_BACKLOG_FULL,
                     String.format(
                         "shard %s has %s ids that are not archived, which is the limit; retry later",
                         number(), ArchiveState.MAX_BACKLOG_IDS));

@@ -17,8 +17,8 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
  * Questions to a replica of a shard, wherever it is. Any thread; nothing blocks, except where
  * noted. Futures complete on a thread that dependent actions must not block.
  *
- * <p>Failures are {@link BrokerException}s: {@link Reason#SHARD_STOPPED} if the replica does not
- * serve, {@link Reason#NO_QUORUM} if no majority confirms the newest state, {@link
+ * <p>Failures are {@link BrokerException}s: {@link Reason#REPLICA_UNAVAILABLE} if the replica does
+ * not serve, {@link Reason#NO_QUORUM} if no majority confirms the newest state, {@link
  * Reason#ARCHIVE_UNAVAILABLE} if the answer is in the archive and the archive does not respond, and
  * those named below. A replica on another node may also fail with any other exception, which means
  * that it did not answer.

@@ -35,7 +35,7 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
     return !full
         ? null
         : new BrokerException(
-            Reason.BACKLOG_FULL,
+            Reason.ARCHIVE_BACKLOG_FULL,
             String.format(
                 "shard %s has %s messages of %s bytes that are not archived, the limit is %s bytes"
                     + " a shard (archive.maxBacklogBytes) and %s ids; check that Cassandra and"

@@ -87,7 +87,7 @@ class GroupCommitTest {
           new GroupCommitConfig(64 * 1024, 64, 1 << 20, Duration.ofMillis(300));
       GroupCommit commit = groupCommit("n1", log, impatient);
 
-      assertRefused(commit.publish(List.of(message("a"))), Reason.NO_QUORUM);
+      assertRefused(commit.publish(List.of(message("a"))), Reason.TIMED_OUT);
       log.hearAgain();
       assertThat(commit.publish(List.of(message("b"))).get(30, TimeUnit.SECONDS).size()).isOne();
     }

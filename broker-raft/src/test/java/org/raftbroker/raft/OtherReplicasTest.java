@@ -67,7 +67,7 @@ final class OtherReplicasTest {
 
   @Test
   void replicaThatDoesNotServeIsPassedOver() {
-    failureByMember.put("n1", new BrokerException(Reason.SHARD_STOPPED, "damaged"));
+    failureByMember.put("n1", new BrokerException(Reason.REPLICA_UNAVAILABLE, "damaged"));
     failureByMember.put("n2", new BrokerException(Reason.NO_QUORUM, "no leader"));
 
     assertThat(ask()).isEqualTo("n3");

@@ -6,7 +6,7 @@ import java.util.Optional;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogDeadLetter;
 
 /**
  * What one log entry changes in groups. In the maps, empty values are rows to delete.
@@ -20,7 +20,7 @@ public record GroupChanges(
     Map<String, Optional<Group>> groups,
     Map<CursorKey, Cursor> cursors,
     Map<ReasonKey, Optional<String>> reasons,
-    Map<DeadLetterKey, Optional<DeadLetter>> deadLetters,
+    Map<DeadLetterKey, Optional<LogDeadLetter>> deadLetters,
     List<Long> endedEpochs,
     List<Long> endedGroups) {
   public static final GroupChanges NONE =

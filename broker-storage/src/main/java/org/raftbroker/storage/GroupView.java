@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogDeadLetter;
 
 /** The rows of a shard's groups, one at a time. May touch the disk. */
 public interface GroupView {
@@ -15,5 +15,5 @@ public interface GroupView {
   Cursor cursor(Group group, Subject subject);
 
   /** Returns a dead letter with its body and headers; null if it does not exist. */
-  @Nullable DeadLetter deadLetter(Group group, Subject subject, long id);
+  @Nullable LogDeadLetter deadLetter(Group group, Subject subject, long id);
 }

@@ -8,7 +8,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogDeadLetter;
 
 /**
  * Reads what this replica has applied. Any thread; each call sees a consistent state that is at
@@ -142,7 +142,7 @@ public interface ShardReader extends GroupView {
   String lastFailure(Group group, Subject subject, long id);
 
   /** Returns dead letters without bodies and headers, by subject and id, after the given ones. */
-  List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);
+  List<LogDeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);
 
   /** Returns the position after the last applied entry. Never touches the disk. */
   JournalPosition journalEnd();

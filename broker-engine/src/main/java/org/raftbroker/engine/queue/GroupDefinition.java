@@ -23,13 +23,13 @@ public final class GroupDefinition {
   private static final GroupSettings DEFAULT =
       GroupSettings.newBuilder()
           .setUnordered(false)
-          .setRun(1)
+          .setMaxBatchSize(1)
           .setLeaseMillis(30_000)
           .setMaxAttempts(10)
           .setRetryMinMillis(1_000)
           .setRetryMaxMillis(600_000)
-          .setStopWhenParked(false)
-          .setFairTokens(0)
+          .setStopOnDeadLetter(false)
+          .setFairnessDepth(0)
           .setPaused(false)
           .build();
 
@@ -69,23 +69,24 @@ public final class GroupDefinition {
         given.getSubjectsCount() > 0 && !given.getSubjectsList().equals(before.getSubjectsList());
     if (hasOtherSubjects
         || after.getUnordered() != before.getUnordered()
-        || after.getFairTokens() != before.getFairTokens()) {
-      throw invalid("subjects, unordered and fair_tokens cannot be changed; create another group");
+        || after.getFairnessDepth() != before.getFairnessDepth()) {
+      throw invalid(
+          "subjects, unordered and fairness_depth cannot be changed; create another group");
     }
     return after;
   }
 
   private static GroupSettings checked(GroupSettings.Builder settings) {
-    within("run", settings.getRun(), 1, 1_000);
+    within("max_batch_size", settings.getMaxBatchSize(), 1, 1_000);
     within("lease_millis", settings.getLeaseMillis(), 100, DAY_MILLIS);
     within("max_attempts", settings.getMaxAttempts(), 1, 1_000_000);
     within("retry_min_millis", settings.getRetryMinMillis(), 1, DAY_MILLIS);
     within(
         "retry_max_millis", settings.getRetryMaxMillis(), settings.getRetryMinMillis(), DAY_MILLIS);
-    within("fair_tokens", settings.getFairTokens(), 0, 16);
-    if (settings.getUnordered() && settings.getStopWhenParked()) {
+    within("fairness_depth", settings.getFairnessDepth(), 0, 16);
+    if (settings.getUnordered() && settings.getStopOnDeadLetter()) {
       throw invalid(
-          "an unordered group cannot stop when parked, because later messages have already overtaken; choose one");
+          "an unordered group cannot stop on a dead letter, because later messages have already overtaken; choose one");
     }
     // Replicas refuse fields that they do not know.
     return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();

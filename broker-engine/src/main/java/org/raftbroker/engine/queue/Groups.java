@@ -39,7 +39,7 @@ import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
 import org.slf4j.Logger;
@@ -78,7 +78,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
     Group created =
         new Group(
             name,
-            settings,
+            GroupFormat.toLog(settings),
             id,
             id,
             id,
@@ -94,7 +94,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
               && !found.get().settings().toBuilder()
                   .setPaused(settings.getPaused())
                   .build()
-                  .equals(settings)) {
+                  .equals(created.settings())) {
             throw new BrokerException(
                 Reason.GROUP_EXISTS,
                 "group \"%s\" exists with other settings; update it, or choose another name"
@@ -110,7 +110,9 @@ public record Groups(Leaders leaders, InstantSource clock) {
         before ->
             Optional.of(
                 before.withSettings(
-                    GroupDefinition.updated(before.settings(), given), newIdentity())));
+                    GroupFormat.toLog(
+                        GroupDefinition.updated(GroupFormat.toApi(before.settings()), given)),
+                    newIdentity())));
   }
 
   public CompletableFuture<Void> seek(Group group, GroupStart start) {
@@ -184,7 +186,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
         ? attempt.get()
         : failedFuture(
             new BrokerException(
-                Reason.NO_QUORUM, "other changes of the group came first each time; retry later"));
+                Reason.CONFLICT, "other changes of the group came first each time; retry later"));
   }
 
   private static long newIdentity() {
@@ -294,7 +296,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
     GroupDescription.Builder sum =
         GroupDescription.newBuilder()
             .setName(group.name())
-            .setSettings(group.settings())
+            .setSettings(GroupFormat.toApi(group.settings()))
             .setCreatedAtMillis(group.createdAtMillis())
             .setCountedAtMillis(Long.MAX_VALUE);
     for (GroupState part : parts) {
@@ -307,17 +309,17 @@ public record Groups(Leaders leaders, InstantSource clock) {
           .setStoppedSubjects(sum.getStoppedSubjects() + count.getStoppedSubjects())
           .setCountedAtMillis(Math.min(sum.getCountedAtMillis(), count.getCountedAtMillis()))
           .setInFlight(sum.getInFlight() + part.getInFlight())
-          .setParked(sum.getParked() + part.getGroup().getParked())
+          .setDeadLetters(sum.getDeadLetters() + part.getGroup().getDeadLetters())
           .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));
     }
     return sum.build();
   }
 
   /** Settles valid settlements, and returns their verdicts in the same order. */
-  public CompletableFuture<List<Verdict>> settle(Group group, List<Settlement> settlements) {
+  public CompletableFuture<List<SettleStatus>> settle(Group group, List<Settlement> settlements) {
     Map<Integer, List<Settlement>> byShard =
         settlements.stream().collect(Collectors.groupingBy(this::shardOf));
-    Map<Integer, CompletableFuture<Iterator<Verdict>>> verdicts = new HashMap<>();
+    Map<Integer, CompletableFuture<Iterator<SettleStatus>>> verdicts = new HashMap<>();
     byShard.forEach(
         (shard, own) ->
             verdicts.put(
@@ -326,7 +328,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
                     .ask(
                         shard,
                         about(group).setSettle(SettleRequest.newBuilder().addAllSettlements(own)))
-                    .thenApply(answer -> answer.getVerdictsList().iterator())));
+                    .thenApply(answer -> answer.getSettleStatusesList().iterator())));
     return CompletableFuture.allOf(verdicts.values().toArray(CompletableFuture[]::new))
         .thenApply(
             done ->
@@ -362,6 +364,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
             answers ->
                 answers.stream()
                     .flatMap(answer -> answer.getDeadLettersList().stream())
+                    .map(GroupFormat::toApi)
                     .sorted(
                         Comparator.comparing(
                                 DeadLetter::getSubjectBytes,
@@ -376,7 +379,8 @@ public record Groups(Leaders leaders, InstantSource clock) {
         .ask(
             leaders.shardOf(subject.name()),
             about(group).setDeadLetter(SubjectId.newBuilder().setSubject(subject.name()).setId(id)))
-        .thenApply(answer -> answer.getDeadLettersList().stream().findFirst());
+        .thenApply(
+            answer -> answer.getDeadLettersList().stream().findFirst().map(GroupFormat::toApi));
   }
 
   private static GroupQuestion.Builder about(Group group) {

@@ -90,9 +90,8 @@ public record Leaders(
                   BrokerException refusal =
                       failure == null
                           ? BrokerException.of(found.getRefusal())
-                          : BrokerException.of(failure, Reason.NO_QUORUM);
-                  if (refusal.reason() != Reason.NO_QUORUM
-                      || System.nanoTime() - deadlineNanos > 0) {
+                          : BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+                  if (!refusal.reason().isOutage() || System.nanoTime() - deadlineNanos > 0) {
                     answer.completeExceptionally(refusal);
                     return;
                   }

@@ -16,15 +16,15 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.DispatchedRun;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.SettleStatus;
 
 /**
  * One worker's stream, at the node that the worker is connected to. It keeps a {@link ShardLink} to
  * the leader of each shard, so that the worker sees neither shards nor elections.
  *
  * <p>With several shards, slots stay here until a leader reports work. They are then lent in turn,
- * and come back with the end of their run. So an idle shard never holds a slot, and a busy one
+ * and come back with the end of their batch. So an idle shard never holds a slot, and a busy one
  * cannot keep it.
  *
  * <p>Only touched on the call's event loop.
@@ -35,15 +35,15 @@ public final class Relay {
     /** Returns whether its connection has accepted what was sent. */
     boolean isReady();
 
-    /** Sends runs, each in the wire form of {@code Run}, and then the rest. */
-    void send(List<DispatchedRun> runs, List<Result> results, ConsumeResponse rest);
+    /** Sends batches, each in the wire form of {@code Batch}, and then the rest. */
+    void send(List<DispatchedBatch> batches, List<Result> results, ConsumeResponse rest);
 
     /** Ends the call; with null, because the worker has left. */
     void end(@Nullable BrokerException reason);
   }
 
   /** What became of a settlement. */
-  public record Result(Lease lease, Verdict verdict) {}
+  public record Result(Lease lease, SettleStatus verdict) {}
 
   private static final long TICK_MILLIS = 250;
 
@@ -153,10 +153,12 @@ public final class Relay {
 
   /** Passes on a leader's frame, after its link has recorded it. */
   void received(ShardLink link, DispatchResponse frame, List<Result> results) {
-    if (!greeted || frame.getRunsCount() > 0 || frame.getLostCount() > 0 || !results.isEmpty()) {
+    if (!greeted || frame.getBatchesCount() > 0 || frame.getLostCount() > 0 || !results.isEmpty()) {
       ConsumeResponse.Builder rest = ConsumeResponse.newBuilder().addAllLost(frame.getLostList());
       client.send(
-          frame.getRunsList(), results, greeted ? rest.build() : rest.setStatus(status()).build());
+          frame.getBatchesList(),
+          results,
+          greeted ? rest.build() : rest.setStatus(status()).build());
       greeted = true;
     }
     if (closed) {
@@ -172,7 +174,7 @@ public final class Relay {
   }
 
   /**
-   * Lends all free slots to the next shard that has work, so that their runs share frames.
+   * Lends all free slots to the next shard that has work, so that their batches share frames.
    *
    * @param asking gets an answer even if no slot is free, so that it asks another worker
    */
@@ -206,7 +208,7 @@ public final class Relay {
 
   private GroupStatus status() {
     boolean busy =
-        draining || links.stream().mapToInt(ShardLink::runs).sum() >= worker.getConcurrency();
+        draining || links.stream().mapToInt(ShardLink::batches).sum() >= worker.getConcurrency();
     GroupStatus.Builder sum =
         GroupStatus.newBuilder()
             .setIdleBecause(busy ? GroupStatus.Idle.WORKER_BUSY : GroupStatus.Idle.NOTHING_NEW);
@@ -216,7 +218,7 @@ public final class Relay {
           .setBacklog(sum.getBacklog() + part.getBacklog())
           .setOldestAgeMillis(Math.max(sum.getOldestAgeMillis(), part.getOldestAgeMillis()))
           .setInFlight(sum.getInFlight() + part.getInFlight())
-          .setParked(sum.getParked() + part.getParked());
+          .setDeadLetters(sum.getDeadLetters() + part.getDeadLetters());
     }
     return sum.build();
   }

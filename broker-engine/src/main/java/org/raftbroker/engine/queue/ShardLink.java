@@ -19,13 +19,13 @@ import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.DispatchedRun;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.SettleStatus;
 
 /**
- * What a worker has to do with one shard: its runs, and its settlements without a result. After an
- * election, it states the runs to the new leader and repeats the settlements. Only touched on the
- * relay's event loop.
+ * What a worker has to do with one shard: its batches, and its settlements without a result. After
+ * an election, it states the batches to the new leader and repeats the settlements. Only touched on
+ * the relay's event loop.
  */
 final class ShardLink {
   /** A leader sends a status each second. */
@@ -101,9 +101,9 @@ final class ShardLink {
   private void repeatExtensions() {
     for (Extension extension : extensions.values()) {
       long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
-      long leftMillis = extension.settlement.getMillis() - usedMillis;
+      long leftMillis = extension.settlement.getLeaseMillis() - usedMillis;
       if (leftMillis > 0) {
-        unanswered.addFirst(extension.settlement.toBuilder().setMillis(leftMillis).build());
+        unanswered.addFirst(extension.settlement.toBuilder().setLeaseMillis(leftMillis).build());
         unansweredTextBytes += textBytes(extension.settlement);
       }
     }
@@ -148,25 +148,25 @@ final class ShardLink {
       return;
     }
     heardNanos = System.nanoTime();
-    for (DispatchedRun run : frame.getRunsList()) {
-      run.getMessagesList().forEach(message -> hold(message.getLease()));
-      unconfirmedBytes += run.getSerializedSize();
+    for (DispatchedBatch batch : frame.getBatchesList()) {
+      batch.getMessagesList().forEach(message -> hold(message.getLease()));
+      unconfirmedBytes += batch.getSerializedSize();
     }
-    // A lost run keeps its slot, but must not be stated to the next leader.
+    // A lost batch keeps its slot, but must not be stated to the next leader.
     frame.getLostList().forEach(token -> leasesByToken.replace(token, List.of()));
     frame.getEndedList().forEach(leasesByToken::remove);
-    lent = Math.max(0, lent - frame.getRunsCount() - frame.getReturned());
+    lent = Math.max(0, lent - frame.getBatchesCount() - frame.getReturned());
     hasWork = frame.getHasWork() || (hasWork && frame.getReturned() == 0);
     hasLeft = frame.getLeft();
     status = frame.hasStatus() ? frame.getStatus() : status;
-    List<Relay.Result> results = new ArrayList<>(frame.getVerdictsCount());
-    for (Verdict verdict : frame.getVerdictsList()) {
+    List<Relay.Result> results = new ArrayList<>(frame.getSettleStatusesCount());
+    for (SettleStatus verdict : frame.getSettleStatusesList()) {
       Settlement answered = unanswered.remove();
       unansweredTextBytes -= textBytes(answered);
       if (answered.getAction() != Settlement.Action.EXTEND) {
         results.add(new Relay.Result(answered.getLease(), verdict));
         extensions.remove(answered.getLease().getToken());
-      } else if (verdict == Verdict.SETTLED) {
+      } else if (verdict == SettleStatus.SETTLED) {
         extensions.put(answered.getLease().getToken(), new Extension(answered, heardNanos));
       }
     }
@@ -219,13 +219,13 @@ final class ShardLink {
     }
   }
 
-  int runs() {
+  int batches() {
     return leasesByToken.size();
   }
 
   /** Returns how much of the worker's concurrency this shard has. */
   int slots() {
-    return runs() + lent;
+    return batches() + lent;
   }
 
   /** Returns the heap of the settlements without a result. */

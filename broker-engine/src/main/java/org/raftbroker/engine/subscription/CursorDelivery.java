@@ -310,7 +310,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   private void endAllOf(Shard shard, String problem) {
     var reason =
         new BrokerException(
-            Reason.SHARD_STOPPED,
+            Reason.REPLICA_UNAVAILABLE,
             String.format(
                 "shard %s is out of service on this node (%s); resume at another node after the"
                     + " last id received",
@@ -352,7 +352,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   private static BrokerException nothingToFollow(Shard shard) {
     return new BrokerException(
-        Reason.SHARD_STOPPED,
+        Reason.REPLICA_UNAVAILABLE,
         "this node has no serving replica of shard "
             + shard.number()
             + "; follow another node from the next id");

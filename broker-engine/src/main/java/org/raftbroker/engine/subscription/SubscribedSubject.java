@@ -290,7 +290,7 @@ final class SubscribedSubject implements Feeds.Receiver {
 
   private BrokerException stopped(String what) {
     return new BrokerException(
-        Reason.SHARD_STOPPED,
+        Reason.REPLICA_UNAVAILABLE,
         String.format(
             "this node %s shard %s, which \"%s\" belongs to; see this node's log for the cause."
                 + " Resume at another node after the last id received",

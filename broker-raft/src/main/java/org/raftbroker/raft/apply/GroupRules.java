@@ -13,7 +13,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.storage.GroupChanges;
@@ -34,7 +34,7 @@ final class GroupRules {
   private final Map<String, Optional<Group>> groups = new LinkedHashMap<>();
   private final Map<CursorKey, Cursor> cursors = new LinkedHashMap<>();
   private final Map<ReasonKey, Optional<String>> reasons = new LinkedHashMap<>();
-  private final Map<DeadLetterKey, Optional<DeadLetter>> deadLetters = new LinkedHashMap<>();
+  private final Map<DeadLetterKey, Optional<LogDeadLetter>> deadLetters = new LinkedHashMap<>();
   private final List<Long> endedEpochs = new ArrayList<>();
   private final List<Long> endedGroups = new ArrayList<>();
 
@@ -59,7 +59,7 @@ final class GroupRules {
     }
     // A clock that is ahead of this log's must not make the group miss new messages.
     long startMillis = after == null ? 0 : Math.min(after.startMillis(), nowMillis);
-    long parked = 0;
+    long letters = 0;
     if (before != null) {
       if (after != null && after.epoch() == before.epoch()) {
         startMillis = before.startMillis();
@@ -67,14 +67,14 @@ final class GroupRules {
         endedEpochs.add(before.epoch());
       }
       if (after != null && after.id() == before.id()) {
-        parked = before.parked();
+        letters = before.deadLetters();
       } else {
         endedGroups.add(before.id());
       }
     }
     groups.put(
         replace.name(),
-        Optional.ofNullable(after == null ? null : after.inShard(startMillis, parked)));
+        Optional.ofNullable(after == null ? null : after.inShard(startMillis, letters)));
     return true;
   }
 
@@ -94,7 +94,7 @@ final class GroupRules {
         cursors.computeIfAbsent(
             new CursorKey(group.epoch(), step.subject()), key -> view.cursor(group, key.subject()));
     if (step.kind() == Step.Kind.DROP || step.kind() == Step.Kind.RESEND) {
-      DeadLetter letter = replaceDeadLetter(group, step, null);
+      LogDeadLetter letter = replaceDeadLetter(group, step, null);
       if (letter == null) {
         return 0;
       }
@@ -110,9 +110,9 @@ final class GroupRules {
     if (step.kind() == Step.Kind.RETRY && !step.reason().isEmpty()) {
       replaceReason(group, step.subject(), step.id(), step.reason());
     }
-    DeadLetter letter = step.deadLetter();
+    LogDeadLetter letter = step.deadLetter();
     if (letter != null) {
-      replaceDeadLetter(group, step, letter.toBuilder().setParkedAtMillis(nowMillis).build());
+      replaceDeadLetter(group, step, letter.toBuilder().setDeadLetteredAtMillis(nowMillis).build());
     }
     return 1;
   }
@@ -121,16 +121,16 @@ final class GroupRules {
     reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(after));
   }
 
-  /** Returns the letter that was there. After a seek, a message can be parked a second time. */
-  private @Nullable DeadLetter replaceDeadLetter(
-      Group group, Step step, @Nullable DeadLetter after) {
+  /** Returns the letter that was there. After a seek, a message can become a dead letter again. */
+  private @Nullable LogDeadLetter replaceDeadLetter(
+      Group group, Step step, @Nullable LogDeadLetter after) {
     DeadLetterKey key = new DeadLetterKey(group.id(), step.subject(), step.id());
-    Optional<DeadLetter> changed = deadLetters.put(key, Optional.ofNullable(after));
-    DeadLetter before =
+    Optional<LogDeadLetter> changed = deadLetters.put(key, Optional.ofNullable(after));
+    LogDeadLetter before =
         changed == null ? view.deadLetter(group, step.subject(), step.id()) : changed.orElse(null);
     Group counted = Objects.requireNonNull(group(group.name()));
-    long parked = counted.parked() + (after == null ? 0 : 1) - (before == null ? 0 : 1);
-    groups.put(group.name(), Optional.of(counted.inShard(counted.startMillis(), parked)));
+    long letters = counted.deadLetters() + (after == null ? 0 : 1) - (before == null ? 0 : 1);
+    groups.put(group.name(), Optional.of(counted.inShard(counted.startMillis(), letters)));
     return before;
   }
 

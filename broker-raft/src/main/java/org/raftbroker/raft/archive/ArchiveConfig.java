@@ -14,8 +14,8 @@ import org.raftbroker.config.ConfigSection;
  *     node, and must never change for a cluster that has messages
  * @param maxBacklogBytes most bytes on this node that are not archived yet, divided evenly among
  *     the shards; 16 MiB to 16 TiB, default 8 GiB. Above it, publishes are refused with
- *     BACKLOG_FULL. One hour without the databases, at 5,000 messages of 256 bytes a second, needs
- *     about 6 GiB
+ *     ARCHIVE_BACKLOG_FULL. One hour without the databases, at 5,000 messages of 256 bytes a
+ *     second, needs about 6 GiB
  * @param interval how long messages wait so that more of them move together; 10 ms to 1 h, default
  *     1 s. Shorter intervals make more and smaller transactions
  * @param maxStepMessages most messages that move in one step, give or take a log entry; always

@@ -255,7 +255,7 @@ final class ShardArchiver {
         }
         throw new IllegalStateException(
             String.format(
-                "message %s of \"%s\" is in the backlog but not in the store",
+                "message %s of \"%s\" is in the archive backlog but not in the store",
                 wantedId, run.subject()));
       }
     }
@@ -301,7 +301,8 @@ final class ShardArchiver {
       Subject subject, List<BacklogRun> runs, @Nullable LastMessage last) {
     SubjectState before = reader.subject(subject);
     if (before == null) {
-      throw new IllegalStateException("\"" + subject + "\" is in the backlog but not in the store");
+      throw new IllegalStateException(
+          "\"" + subject + "\" is in the archive backlog but not in the store");
     }
     return new ArchivedSubject(
         subject,

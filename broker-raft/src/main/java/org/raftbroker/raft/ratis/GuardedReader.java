@@ -12,7 +12,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRun;
 import org.raftbroker.storage.Changes;
@@ -156,12 +156,13 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
-  public @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
+  public @Nullable LogDeadLetter deadLetter(Group group, Subject subject, long id) {
     return read(reader -> reader.deadLetter(group, subject, id));
   }
 
   @Override
-  public List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
+  public List<LogDeadLetter> deadLetters(
+      Group group, String afterSubject, long afterId, int limit) {
     return read(reader -> reader.deadLetters(group, afterSubject, afterId, limit));
   }
 

@@ -28,8 +28,8 @@ import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.proto.admin.DeadLetter;
-import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
@@ -107,7 +107,7 @@ final class ApplierTest {
                 0,
                 new Group(
                     "billing",
-                    GroupSettings.newBuilder().addSubjects("orders").build(),
+                    LogGroupSettings.newBuilder().addSubjects("orders").build(),
                     1,
                     2,
                     3,
@@ -119,8 +119,8 @@ final class ApplierTest {
                 2,
                 List.of(
                     Step.retry(ORDERS, 1, 1, 7, "why"),
-                    Step.park(
-                        DeadLetter.newBuilder()
+                    Step.deadLetter(
+                        LogDeadLetter.newBuilder()
                             .setSubject("orders")
                             .setId(1)
                             .setAttempts(2)

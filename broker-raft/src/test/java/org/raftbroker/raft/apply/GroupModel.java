@@ -83,7 +83,7 @@ final class GroupModel {
       case SKIP -> subject.settled.set((int) id, (int) step.until() + 1);
       default -> subject.settled.set((int) id);
     }
-    if (step.kind() == Step.Kind.PARK) {
+    if (step.kind() == Step.Kind.DEAD_LETTER) {
       attemptsByLetter.put(letter, step.attempt());
       subject.stoppedBy = stops ? id : 0;
     }

@@ -22,8 +22,8 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.DeadLetter;
-import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.RandomCommands;
 import org.raftbroker.raft.apply.GroupModel.SubjectModel;
 import org.raftbroker.raft.command.Command;
@@ -64,7 +64,9 @@ final class GroupRulesTest {
           SUBJECTS.forEach(subject -> model.subject(subject).head = store().reader().head(subject));
           Group group =
               group(
-                  GroupSettings.newBuilder().setUnordered(!ordered).setStopWhenParked(model.stops));
+                  LogGroupSettings.newBuilder()
+                      .setUnordered(!ordered)
+                      .setStopOnDeadLetter(model.stops));
           apply(new ReplaceGroup("g", Group.revisionOf(store().reader().group("g")), group));
           for (int entry = 0; entry < 60; entry++) {
             group = applyRandomEntry(random, model, group);
@@ -81,7 +83,7 @@ final class GroupRulesTest {
       if (random.nextInt(40) == 0) {
         Group sought = group.soughtTo(0, ++identity);
         commands.add(new ReplaceGroup("g", group.revision(), sought));
-        commands.add(new AdvanceGroup("g", group.epoch(), List.of(Step.done(ORDERS, 1, 1))));
+        commands.add(new AdvanceGroup("g", group.epoch(), List.of(Step.ack(ORDERS, 1, 1))));
         expected.addAll(List.of(ids(1), ids(0)));
         model.seekAll();
         group = sought;
@@ -124,8 +126,8 @@ final class GroupRulesTest {
           Step.retry(subject, id, attempt, random.nextInt(1_000), "reason " + random.nextInt(9));
       case 4 -> Step.release(subject, id, attempt, random.nextInt(1_000));
       case 5, 6 ->
-          Step.park(
-              DeadLetter.newBuilder()
+          Step.deadLetter(
+              LogDeadLetter.newBuilder()
                   .setSubject(subject.name())
                   .setId(id)
                   .setAttempts(attempt)
@@ -137,7 +139,7 @@ final class GroupRulesTest {
               random.nextBoolean() ? Step.Kind.DROP : Step.Kind.RESEND,
               subject,
               Math.max(1, first - 1 - random.nextInt(2)));
-      default -> Step.done(subject, id, attempt);
+      default -> Step.ack(subject, id, attempt);
     };
   }
 
@@ -176,15 +178,15 @@ final class GroupRulesTest {
                 .collect(
                     Collectors.toMap(
                         letter -> letter.getSubject() + "#" + letter.getId(),
-                        DeadLetter::getAttempts)))
+                        LogDeadLetter::getAttempts)))
         .isEqualTo(model.attemptsByLetter);
-    assertThat(group.parked()).isEqualTo(model.attemptsByLetter.size());
+    assertThat(group.deadLetters()).isEqualTo(model.attemptsByLetter.size());
   }
 
   @Test
   void onlyAChangeOfTheCurrentRevisionCountsAndItsRepeatSucceeds() {
-    Group first = group(GroupSettings.newBuilder());
-    Group rival = group(GroupSettings.newBuilder());
+    Group first = group(LogGroupSettings.newBuilder());
+    Group rival = group(LogGroupSettings.newBuilder());
 
     assertThat(
             apply(
@@ -201,7 +203,7 @@ final class GroupRulesTest {
    */
   @Test
   void aCursorStaysSmallHoweverLongTheReasonsOfItsFailuresAre() {
-    Group group = group(GroupSettings.newBuilder().setUnordered(true));
+    Group group = group(LogGroupSettings.newBuilder().setUnordered(true));
     String reason = "x".repeat(256);
     List<Step> failures =
         LongStream.rangeClosed(1, Cursor.MAX_OPEN)
@@ -222,7 +224,7 @@ final class GroupRulesTest {
 
   @Test
   void aDeletionLeavesNoRowsEvenOfItsOwnEntry() {
-    Group group = group(GroupSettings.newBuilder());
+    Group group = group(LogGroupSettings.newBuilder());
 
     apply(
         new ReplaceGroup("g", 0, group),
@@ -230,8 +232,8 @@ final class GroupRulesTest {
             "g",
             group.epoch(),
             List.of(
-                Step.park(
-                    DeadLetter.newBuilder()
+                Step.deadLetter(
+                    LogDeadLetter.newBuilder()
                         .setSubject(ORDERS.name())
                         .setId(1)
                         .setAttempts(1)
@@ -267,7 +269,7 @@ final class GroupRulesTest {
         subject, ByteString.EMPTY, 0, Map.of(), new NewMessage.Idempotency(key, 60), lastId, 0);
   }
 
-  private Group group(GroupSettings.Builder settings) {
+  private Group group(LogGroupSettings.Builder settings) {
     long id = ++identity;
     return new Group("g", settings.addSubjects("orders.>").build(), id, id, id, 1, 0, 0);
   }

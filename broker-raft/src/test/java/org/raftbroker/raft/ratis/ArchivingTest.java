@@ -419,7 +419,7 @@ final class ArchivingTest {
         published++;
       }
       assertThat(published).isBetween(50L, 1_000L);
-      assertThat(reasonOfPublish(cluster.node("n1"))).isEqualTo(Reason.BACKLOG_FULL);
+      assertThat(reasonOfPublish(cluster.node("n1"))).isEqualTo(Reason.ARCHIVE_BACKLOG_FULL);
       assertThat(cluster.node("n1").body(orders, published)).isEqualTo("x");
 
       startArchivers(cluster, false);

@@ -50,7 +50,7 @@ public record MapEditor(CurrentMap current, Shard shard) {
               if (left == 1) {
                 return CompletableFuture.failedFuture(
                     new BrokerException(
-                        Reason.NO_QUORUM,
+                        Reason.CONFLICT,
                         "other changes of the cluster map came first each time; retry later"));
               }
               return current

@@ -156,8 +156,8 @@ public record AdminService(
         .setStoreBytes(status.storeBytes())
         .setSubjects(status.subjects())
         .setProblem(Objects.requireNonNullElse(status.problem(), ""))
-        .setBacklogMessages(status.archive().backlogMessages())
-        .setBacklogBytes(status.archive().backlogBytes())
+        .setArchiveBacklogMessages(status.archive().backlogMessages())
+        .setArchiveBacklogBytes(status.archive().backlogBytes())
         .setArchivedIndex(status.archive().archivedIndex())
         .build();
   }

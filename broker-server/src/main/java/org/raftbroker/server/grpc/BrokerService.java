@@ -126,7 +126,7 @@ public final class BrokerService {
         .unary(BrokerGrpc.getBroadcastMethod(), this::broadcast)
         .unary(BrokerGrpc.getIncIdxMethod(), this::reserve)
         .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
-        .encoded(BrokerGrpc.getTakeMethod(), streams.bound(workers::take))
+        .encoded(BrokerGrpc.getReceiveMethod(), streams.bound(workers::receive))
         .unary(BrokerGrpc.getSettleMethod(), workers::settle)
         .build();
   }

@@ -26,13 +26,15 @@ import org.raftbroker.proto.SettleResponse;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.admin.Action;
-import org.raftbroker.proto.peer.DispatchedRun;
+import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 
 /** The calls of workers. Runs on event loops and never blocks. */
 final class ConsumeCalls {
-  /** Runs share a frame up to this size, so that a frame with a large message has nothing else. */
+  /**
+   * Batches share a frame up to this size, so that a frame with a large message has nothing else.
+   */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
   private final Groups groups;
@@ -63,7 +65,7 @@ final class ConsumeCalls {
     return new Call<>(call, request -> request, true).start();
   }
 
-  ServerCall.Listener<Request<Worker>> take(
+  ServerCall.Listener<Request<Worker>> receive(
       ServerCall<Request<Worker>, Encoded> call, Metadata headers) {
     return new Call<>(call, worker -> ConsumeRequest.newBuilder().setWorker(worker).build(), false)
         .start();
@@ -165,7 +167,7 @@ final class ConsumeCalls {
                             unlessClosed(
                                 () -> {
                                   if (failure != null) {
-                                    throw BrokerException.of(failure, Reason.NO_QUORUM);
+                                    throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
                                   }
                                   begin(worker, group);
                                   pass(settlements, request.getDrain());
@@ -232,19 +234,20 @@ final class ConsumeCalls {
     }
 
     @Override
-    public void send(List<DispatchedRun> runs, List<Relay.Result> results, ConsumeResponse rest) {
+    public void send(
+        List<DispatchedBatch> batches, List<Relay.Result> results, ConsumeResponse rest) {
       ConsumeResponse.Builder first = rest.toBuilder();
       results.forEach(
           result ->
               first.addResults(
                   WorkerFormat.result(result.lease(), result.verdict(), observer, "Consume")));
       Encoded frame = Encoded.of(first.build().toByteArray());
-      for (DispatchedRun run : runs) {
-        if (frame.size() > 0 && frame.size() + run.getSerializedSize() > MAX_FRAME_BYTES) {
+      for (DispatchedBatch batch : batches) {
+        if (frame.size() > 0 && frame.size() + batch.getSerializedSize() > MAX_FRAME_BYTES) {
           send(frame);
           frame = new Encoded();
         }
-        frame.add(ConsumeResponse.RUNS_FIELD_NUMBER, run.toByteArray());
+        frame.add(ConsumeResponse.BATCHES_FIELD_NUMBER, batch.toByteArray());
       }
       send(frame);
       // Not at once: gRPC would deliver the next request while the relay is still at this frame.
@@ -258,7 +261,7 @@ final class ConsumeCalls {
       if (frame.size() > StreamOutbound.MAX_UNSENT_BYTES && !room.take(frame.size())) {
         end(
             new BrokerException(
-                Reason.TOO_MUCH_UNREAD,
+                Reason.SLOW_CONSUMER,
                 "clients have not read %s bytes of earlier answers of this node; read faster, or continue at another node"
                     .formatted(unread.bytes())));
       }

@@ -111,7 +111,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           ID_INVALID,
           EXPIRATION_INVALID,
           HEADERS_INVALID,
-          KEY_INVALID,
+          IDEMPOTENCY_KEY_INVALID,
           COUNT_INVALID,
           BATCH_INVALID,
           START_INVALID,
@@ -139,16 +139,22 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           GROUP_NOT_FOUND,
           DEAD_LETTER_NOT_FOUND ->
           Code.NOT_FOUND;
-      case KEY_REUSED, SUBJECT_EXISTS, GROUP_EXISTS -> Code.ALREADY_EXISTS;
+      case IDEMPOTENCY_KEY_REUSED, SUBJECT_EXISTS, GROUP_EXISTS -> Code.ALREADY_EXISTS;
       case BODY_TOO_LARGE,
           TOO_MANY_PENDING,
           TOO_MANY_STREAMS,
-          TOO_MUCH_UNREAD,
-          BACKLOG_FULL,
+          SLOW_CONSUMER,
+          ARCHIVE_BACKLOG_FULL,
           DISK_FULL,
           QUOTA_EXCEEDED ->
           Code.RESOURCE_EXHAUSTED;
-      case NO_QUORUM, SHUTTING_DOWN, SHARD_STOPPED, ARCHIVE_NOT_OPEN, ARCHIVE_UNAVAILABLE ->
+      case NO_QUORUM,
+          TIMED_OUT,
+          CONFLICT,
+          SHUTTING_DOWN,
+          REPLICA_UNAVAILABLE,
+          ARCHIVE_NOT_OPEN,
+          ARCHIVE_UNAVAILABLE ->
           Code.UNAVAILABLE;
       case TRANSFER_FAILED, MOVE_REFUSED, UNEXPECTED_LAST_ID, LEASE_LOST, SETTLED_OUT_OF_ORDER ->
           Code.FAILED_PRECONDITION;
@@ -167,7 +173,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
       case ID_INVALID -> "id";
       case EXPIRATION_INVALID -> "expirationSeconds";
       case HEADERS_INVALID -> "headers";
-      case KEY_INVALID -> "idempotency_key";
+      case IDEMPOTENCY_KEY_INVALID -> "idempotency_key";
       case COUNT_INVALID -> "count";
       case BATCH_INVALID -> "messages";
       case SHARD_INVALID -> "shard";
@@ -181,11 +187,11 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
   /** Returns how long a client should wait before it retries; 0 if a retry is useless. */
   private static int retryMillis(Reason reason) {
     return switch (reason) {
-      case TOO_MANY_PENDING -> 100; // a few group commits
-      case NO_QUORUM -> 500; // about the time of an election
-      case SHUTTING_DOWN, SHARD_STOPPED -> 1000; // another node may serve it at once
-      case TOO_MUCH_UNREAD, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
-      case ARCHIVE_NOT_OPEN, BACKLOG_FULL -> 5000; // needs a database to recover
+      case TOO_MANY_PENDING, CONFLICT -> 100; // a few group commits
+      case NO_QUORUM, TIMED_OUT -> 500; // about the time of an election
+      case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may serve it at once
+      case SLOW_CONSUMER, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
+      case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // needs a database to recover
       case DISK_FULL -> 2000; // needs a purge, or messages to expire
       default -> 0;
     };

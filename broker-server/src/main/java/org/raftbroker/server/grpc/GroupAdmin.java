@@ -59,7 +59,7 @@ record GroupAdmin(Groups groups) {
 
   /** Returns a group if the caller has a permission on all its subjects; otherwise throws. */
   static Group permitted(Caller caller, Action action, Group group) {
-    if (!isVisible(caller, group.settings())) {
+    if (!isVisible(caller, group.subjects())) {
       // The usual refusal would name subjects that the caller must not know.
       throw new BrokerException(
           Reason.NOT_PERMITTED,
@@ -71,9 +71,9 @@ record GroupAdmin(Groups groups) {
     return group;
   }
 
-  private static boolean isVisible(Caller caller, GroupSettings settings) {
+  private static boolean isVisible(Caller caller, List<String> subjects) {
     List<SubjectPattern> visible = caller.visible();
-    return settings.getSubjectsList().stream()
+    return subjects.stream()
         .map(SubjectPattern::accepted)
         .allMatch(wanted -> visible.stream().anyMatch(own -> own.covers(wanted)));
   }
@@ -83,7 +83,7 @@ record GroupAdmin(Groups groups) {
         .get(name)
         .thenApply(
             group ->
-                isVisible(caller, group.settings())
+                isVisible(caller, group.subjects())
                     ? group
                     : permitted(caller, Action.CONSUME, group));
   }
@@ -119,7 +119,7 @@ record GroupAdmin(Groups groups) {
         .thenCompose(
             found -> {
               found.stream()
-                  .filter(group -> isVisible(caller, group.getSettings()))
+                  .filter(group -> isVisible(caller, group.getSettings().getSubjectsList()))
                   .limit((long) pageSize - page.getGroupsCount())
                   .forEachOrdered(page::addGroups);
               if (page.getGroupsCount() == pageSize) {
@@ -169,8 +169,7 @@ record GroupAdmin(Groups groups) {
       throw new BrokerException(
           Reason.GROUP_INVALID,
           "group \"%s\" does not have the subject \"%s\"; its subjects are %s"
-              .formatted(
-                  group.name(), subject, String.join(", ", group.settings().getSubjectsList())));
+              .formatted(group.name(), subject, String.join(", ", group.subjects())));
     }
     return Step.of(kind, subject, WireFormat.id(id));
   }
@@ -262,7 +261,7 @@ record GroupAdmin(Groups groups) {
   private static BrokerException notFound(DeadLetterRequest request) {
     return new BrokerException(
         Reason.DEAD_LETTER_NOT_FOUND,
-        "group \"%s\" has no dead letter for message %s of \"%s\"; it was never parked, or has been resent or dropped"
+        "group \"%s\" has no dead letter for message %s of \"%s\"; it never had one, or that has been resent or dropped"
             .formatted(request.getGroup(), request.getId(), request.getSubject()));
   }
 }

@@ -143,7 +143,7 @@ record UnaryHandler<Q, A>(
               noRoom != null
                   ? noRoom
                   : new BrokerException(
-                      Reason.NO_QUORUM,
+                      Reason.TIMED_OUT,
                       "no answer within the call's deadline; it may still succeed: retry with the"
                           + " same idempotency key")));
     }

@@ -144,7 +144,7 @@ public final class UnreadAnswers {
 
     private BrokerException refusal(long wanted) {
       return new BrokerException(
-          Reason.TOO_MUCH_UNREAD,
+          Reason.SLOW_CONSUMER,
           String.format(
               "the answer has %s bytes; this connection has not read %s bytes of earlier"
                   + " answers, all connections %s, and this node keeps at most %s for them (a quarter"

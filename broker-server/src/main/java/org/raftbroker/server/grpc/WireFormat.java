@@ -169,7 +169,7 @@ record WireFormat(LimitsConfig limits) {
   /** Returns the refusal of a key that message {@code firstId} already has, with other content. */
   private static BrokerException keyReused(NewMessage message, long firstId) {
     return new BrokerException(
-        Reason.KEY_REUSED,
+        Reason.IDEMPOTENCY_KEY_REUSED,
         String.format(
             "the idempotency_key of this message to \"%s\" belongs to message %d, which has other"
                 + " content; use a different key for each message",
@@ -206,7 +206,7 @@ record WireFormat(LimitsConfig limits) {
     int bytes = utf8Bytes(key);
     if (bytes > MAX_IDEMPOTENCY_KEY_BYTES) {
       throw new BrokerException(
-          Reason.KEY_INVALID,
+          Reason.IDEMPOTENCY_KEY_INVALID,
           "idempotency_key has %s bytes, the limit is %s; a UUID or a hash fits"
               .formatted(bytes, MAX_IDEMPOTENCY_KEY_BYTES));
     }

@@ -11,7 +11,7 @@ import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.peer.SettleStatus;
 
 /**
  * Validates what workers send, and encodes what they receive. Each check throws the {@link
@@ -72,25 +72,37 @@ final class WorkerFormat {
         || settlement.getAction() == Settlement.Action.UNRECOGNIZED) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "a settlement has no known action; use DONE, RETRY, RELEASE, PARK or EXTEND");
+          "a settlement has no known action; use ACK, RETRY, RELEASE, DEAD_LETTER or EXTEND");
     }
-    if (settlement.getMillis() < 0 || settlement.getMillis() > WireFormat.MAX_DELAY_MILLIS) {
+    boolean isExtension = settlement.getAction() == Settlement.Action.EXTEND;
+    if ((isExtension ? settlement.getDelayMillis() : settlement.getLeaseMillis()) != 0) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "millis is %s; give 0 to %s (366 days)"
-              .formatted(settlement.getMillis(), WireFormat.MAX_DELAY_MILLIS));
+          "%s has no %s; give lease_millis for EXTEND, and delay_millis for RETRY and RELEASE"
+              .formatted(settlement.getAction(), isExtension ? "delay_millis" : "lease_millis"));
     }
     String reason = settlement.getReason();
     boolean isLong = reason.codePointCount(0, reason.length()) > MAX_REASON_CHARACTERS;
     return Settlement.newBuilder()
         .setLease(checked(settlement.getLease()))
         .setAction(settlement.getAction())
-        .setMillis(settlement.getMillis())
+        .setDelayMillis(checked("delay_millis", settlement.getDelayMillis()))
+        .setLeaseMillis(checked("lease_millis", settlement.getLeaseMillis()))
         .setReason(
             isLong
                 ? reason.substring(0, reason.offsetByCodePoints(0, MAX_REASON_CHARACTERS))
                 : reason)
         .build();
+  }
+
+  private static long checked(String field, long millis) {
+    if (millis < 0 || millis > WireFormat.MAX_DELAY_MILLIS) {
+      throw new BrokerException(
+          Reason.SETTLEMENT_INVALID,
+          "%s is %s; give 0 to %s (366 days)"
+              .formatted(field, millis, WireFormat.MAX_DELAY_MILLIS));
+    }
+    return millis;
   }
 
   private static Lease checked(Lease lease) {
@@ -108,19 +120,19 @@ final class WorkerFormat {
 
   /** Returns the result of a settlement, and reports a refusal to the observer. */
   static SettleResult result(
-      Lease lease, Verdict verdict, RequestObserver observer, String method) {
+      Lease lease, SettleStatus status, RequestObserver observer, String method) {
     SettleResult.Builder result =
         SettleResult.newBuilder().setToken(lease.getToken()).setId(lease.getId());
-    if (verdict != Verdict.SETTLED) {
+    if (status != SettleStatus.SETTLED) {
       String which =
           "attempt %s of message %s of \"%s\""
               .formatted(lease.getAttempt(), lease.getId(), lease.getSubject());
       ErrorStatus error =
           ErrorStatus.of(
-              verdict == Verdict.OUT_OF_ORDER
+              status == SettleStatus.OUT_OF_ORDER
                   ? new BrokerException(
                       Reason.SETTLED_OUT_OF_ORDER,
-                      which + " is not the first of its run; settle the earlier ones before it")
+                      which + " is not the first of its batch; settle the earlier ones before it")
                   : new BrokerException(
                       Reason.LEASE_LOST,
                       "the lease for "

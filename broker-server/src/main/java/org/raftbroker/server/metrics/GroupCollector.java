@@ -34,9 +34,9 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
               "Messages that workers hold",
               GroupState::getInFlight),
           new Gauge(
-              "broker_group_parked_messages",
+              "broker_group_dead_letters",
               "Dead letters",
-              state -> state.getGroup().getParked()),
+              state -> state.getGroup().getDeadLetters()),
           new Gauge(
               "broker_group_stopped_subjects",
               "Subjects that a dead letter has stopped",
@@ -77,7 +77,7 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
     CounterSnapshot.Builder settled =
         CounterSnapshot.builder()
             .name("broker_group_settled_messages")
-            .help("Messages that were done or parked");
+            .help("Messages that were acknowledged or dead-lettered");
     states.forEach(
         (labels, state) ->
             settled.dataPoint(

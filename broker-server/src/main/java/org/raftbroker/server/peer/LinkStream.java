@@ -127,7 +127,8 @@ public final class LinkStream {
   private void end(String why) {
     BrokerException refusal =
         new BrokerException(
-            Reason.NO_QUORUM, "the connection to " + peer + " has ended: " + why + "; retry later");
+            Reason.REPLICA_UNAVAILABLE,
+            "the connection to " + peer + " has ended: " + why + "; retry later");
     List<Consumer<LinkResponse>> open;
     synchronized (this) {
       ended = refusal;

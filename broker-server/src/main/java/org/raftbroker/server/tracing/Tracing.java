@@ -118,7 +118,8 @@ public final class Tracing implements MessageTracer, AutoCloseable {
       } else if (outcome.isRefused(i)) {
         whole.setStatus(
             StatusCode.ERROR,
-            (outcome.isKeyReused(i) ? Reason.KEY_REUSED : Reason.UNEXPECTED_LAST_ID).name());
+            (outcome.isKeyReused(i) ? Reason.IDEMPOTENCY_KEY_REUSED : Reason.UNEXPECTED_LAST_ID)
+                .name());
       } else {
         whole.setAttribute(MESSAGE_ID, Long.toString(outcome.id(i)));
       }

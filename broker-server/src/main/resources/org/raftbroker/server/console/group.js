@@ -25,7 +25,7 @@ export class Group {
       {name: "Subject", cell: (row) => ({text: row.subject, href: addressOf(row.subject), kind: "name"})},
       {name: "Id", number: true, cell: (row) => count(row.id)},
       {name: "Attempts", number: true, cell: (row) => count(row.attempts)},
-      {name: "Parked", cell: (row) => moment(row.parkedAtMillis)},
+      {name: "Parked", cell: (row) => moment(row.deadLetteredAtMillis)},
       {name: "Worker", cell: (row) => row.worker || "–"},
       {name: "Reason", cell: (row) => row.reason || "–"},
       {name: "Actions", cell: (row) => this.actions({group: name, subject: row.subject, id: row.id})},
@@ -85,8 +85,8 @@ export class Group {
       ["Lease", exactly(settings.leaseMillis)],
       ["Attempts", count(settings.maxAttempts)],
       ["Retries after", `${exactly(settings.retryMinMillis)} to ${exactly(settings.retryMaxMillis)}`],
-      ["After a dead letter", settings.stopWhenParked ? "its subject stops" : "its subject continues"],
-      ["Turns", settings.fairTokens ? `by the first ${plural(settings.fairTokens, "token")}` : "by subject"],
+      ["After a dead letter", settings.stopOnDeadLetter ? "its subject stops" : "its subject continues"],
+      ["Turns", settings.fairnessDepth ? `by the first ${plural(settings.fairnessDepth, "token")}` : "by subject"],
       ["Created", moment(group.createdAtMillis)],
     ]);
   }

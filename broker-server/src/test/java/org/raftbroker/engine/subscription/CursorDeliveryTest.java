@@ -437,7 +437,7 @@ final class CursorDeliveryTest {
     publish(ORDERS, 200);
     publish(ORDERS, 1);
 
-    assertThat(end.reason()).isEqualTo(Reason.SHARD_STOPPED);
+    assertThat(end.reason()).isEqualTo(Reason.REPLICA_UNAVAILABLE);
     assertThat(end).hasMessageContaining("is rebuilding shard 0");
     upToDate.awaitReceived(201);
     assertThat(upToDate.ids()).isEqualTo(ids(1, 201));
@@ -510,7 +510,7 @@ final class CursorDeliveryTest {
     client.allow(ReceivingClient.ALL);
 
     BrokerException end = client.awaitEnd();
-    assertThat(end.reason()).isEqualTo(Reason.SHARD_STOPPED);
+    assertThat(end.reason()).isEqualTo(Reason.REPLICA_UNAVAILABLE);
     assertThat(end).hasMessageContaining("shard 0").hasMessageContaining("Resume");
     awaitUntil(() -> delivery.runsInMemory() == 0);
   }

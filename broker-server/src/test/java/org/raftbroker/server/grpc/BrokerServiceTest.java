@@ -128,7 +128,7 @@ final class BrokerServiceTest {
     Refusal reused =
         Refusal.of(() -> node.broker().publish(request.toBuilder().setBody(utf8("b")).build()));
     assertThat(reused.code()).isEqualTo(Code.ALREADY_EXISTS);
-    assertThat(reused.reason()).isEqualTo("KEY_REUSED");
+    assertThat(reused.reason()).isEqualTo("IDEMPOTENCY_KEY_REUSED");
     assertThat(reused.metadata()).containsEntry("id", Long.toString(first));
   }
 

@@ -30,7 +30,14 @@ final class ErrorStatusTest {
   @ParameterizedTest
   @EnumSource(
       value = Reason.class,
-      names = {"TOO_MANY_PENDING", "NO_QUORUM", "SHUTTING_DOWN", "SHARD_STOPPED"})
+      names = {
+        "TOO_MANY_PENDING",
+        "NO_QUORUM",
+        "TIMED_OUT",
+        "CONFLICT",
+        "SHUTTING_DOWN",
+        "REPLICA_UNAVAILABLE"
+      })
   void reasonsThatPassSayWhenToTryAgain(Reason reason) {
     assertThat(Refusal.of(ErrorStatus.of(new BrokerException(reason, "")).proto()).retryMillis())
         .isPositive();

@@ -170,7 +170,7 @@ final class RefusalsTest {
             "Publish",
             publish("a").toBuilder().setIdempotencyKey("é".repeat(65)).build(),
             Code.INVALID_ARGUMENT,
-            "KEY_INVALID",
+            "IDEMPOTENCY_KEY_INVALID",
             "idempotency_key"),
         bad(
             "Publish",

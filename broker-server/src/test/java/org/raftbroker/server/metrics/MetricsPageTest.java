@@ -19,7 +19,7 @@ import org.raftbroker.engine.LeaderOfOne;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.group.Group;
-import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
@@ -46,7 +46,7 @@ class MetricsPageTest {
     try (BrokerMetrics metrics = new BrokerMetrics();
         LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
         Dispatchers dispatchers = new Dispatchers(List.of(leader.shard), leader)) {
-      Group group = new Group("g", GroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
+      Group group = new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
       leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
       dispatchers
           .get(0)

@@ -10,7 +10,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.DeadLetterKey;
@@ -42,7 +42,7 @@ record GroupRows(Database db) {
     return row == null ? "" : new String(row, StandardCharsets.UTF_8);
   }
 
-  @Nullable DeadLetter deadLetter(Group group, Subject subject, long id) {
+  @Nullable LogDeadLetter deadLetter(Group group, Subject subject, long id) {
     byte[] letter = db.get(messageKey(Rows.DEAD_LETTER, group.id(), subject.name(), id));
     byte[] content =
         letter == null
@@ -50,18 +50,18 @@ record GroupRows(Database db) {
             : db.get(messageKey(Rows.DEAD_CONTENT, group.id(), subject.name(), id));
     return letter == null || content == null
         ? null
-        : parse(DeadLetter.parser(), content).toBuilder()
-            .mergeFrom(parse(DeadLetter.parser(), letter))
+        : parse(LogDeadLetter.parser(), content).toBuilder()
+            .mergeFrom(parse(LogDeadLetter.parser(), letter))
             .build();
   }
 
-  List<DeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
+  List<LogDeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
     return db.list(
         db.rows,
         messageKey(Rows.DEAD_LETTER, group.id(), afterSubject, afterId + 1),
         Rows.after(Rows.DEAD_LETTER, group.id()),
         limit,
-        row -> parse(DeadLetter.parser(), row.value()));
+        row -> parse(LogDeadLetter.parser(), row.value()));
   }
 
   void write(WriteBatch batch, GroupChanges changes) throws RocksDBException {
@@ -82,7 +82,7 @@ record GroupRows(Database db) {
       deleteAll(batch, Rows.REASON, epoch);
     }
 
-    for (Map.Entry<DeadLetterKey, Optional<DeadLetter>> changed :
+    for (Map.Entry<DeadLetterKey, Optional<LogDeadLetter>> changed :
         changes.deadLetters().entrySet()) {
       DeadLetterKey key = changed.getKey();
       // Two rows, so that a list does not read bodies.
@@ -99,7 +99,7 @@ record GroupRows(Database db) {
               .getValue()
               .map(
                   letter ->
-                      DeadLetter.newBuilder()
+                      LogDeadLetter.newBuilder()
                           .setBody(letter.getBody())
                           .putAllHeaders(letter.getHeadersMap())
                           .build()
@@ -115,7 +115,7 @@ record GroupRows(Database db) {
   /** Returns the bytes of the dead letters that changes will delete, roughly. */
   long deletedBytes(GroupChanges changes) {
     long bytes = 0;
-    for (Map.Entry<DeadLetterKey, Optional<DeadLetter>> changed :
+    for (Map.Entry<DeadLetterKey, Optional<LogDeadLetter>> changed :
         changes.deadLetters().entrySet()) {
       DeadLetterKey key = changed.getKey();
       byte[] content =

@@ -16,7 +16,7 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
@@ -26,7 +26,7 @@ import org.rocksdb.WriteBatch;
 final class CursorRowsTest {
 
   private static final Group GROUP =
-      new Group("g", GroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
+      new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
   private static final int EPOCHS = 3;
   private static final int SUBJECTS = 20;
 

@@ -9,9 +9,9 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
 /**
- * One attempt to process a message of a group. {@link #retry}, {@link #release} and {@link #park}
- * choose the outcome. The last choice is sent when the handler ends, even if it throws. A duration
- * below zero counts as zero, and one above 366 days as 366 days. Thread-safe.
+ * One attempt to process a message of a group. {@link #retry}, {@link #release} and {@link
+ * #deadLetter} choose the outcome. The last choice is sent when the handler ends, even if it
+ * throws. A duration below zero counts as zero, and one above 366 days as 366 days. Thread-safe.
  */
 public final class Delivery {
   private static final Duration LONGEST = Duration.ofDays(366);
@@ -68,8 +68,8 @@ public final class Delivery {
   }
 
   /** Makes the message a dead letter, without further attempts. */
-  public void park(String reason) {
-    chosen = settlement(Action.PARK, Duration.ZERO, reason);
+  public void deadLetter(String reason) {
+    chosen = settlement(Action.DEAD_LETTER, Duration.ZERO, reason);
   }
 
   /**
@@ -89,16 +89,17 @@ public final class Delivery {
       return choice;
     }
     return failure == null
-        ? Settlement.newBuilder().setLease(lease()).setAction(Action.DONE).build()
+        ? Settlement.newBuilder().setLease(lease()).setAction(Action.ACK).build()
         : settlement(Action.RETRY, Duration.ZERO, failure.toString());
   }
 
   private Settlement settlement(Action action, Duration time, String reason) {
+    long millis = time.isNegative() ? 0 : (time.compareTo(LONGEST) < 0 ? time : LONGEST).toMillis();
     return Settlement.newBuilder()
         .setLease(lease())
         .setAction(action)
-        .setMillis(
-            time.isNegative() ? 0 : (time.compareTo(LONGEST) < 0 ? time : LONGEST).toMillis())
+        .setDelayMillis(action == Action.EXTEND ? 0 : millis)
+        .setLeaseMillis(action == Action.EXTEND ? millis : 0)
         .setReason(reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS)))
         .build();
   }

@@ -259,7 +259,9 @@ final class PublishStream {
     }
   }
 
-  /** Runs a task after a pause. Only called on the client's thread, which may be shutting down. */
+  /**
+   * Runs a task after a pause. Only called on the client's thread, which may be shutting down.
+   */
   private void later(Runnable task, Duration pause) {
     try {
       var unused = thread.schedule(() -> guarded(task), pause.toNanos(), TimeUnit.NANOSECONDS);

@@ -58,7 +58,7 @@ public final class Worker implements AutoCloseable {
   private volatile @Nullable BrokerClientException failure;
 
   // Guarded by this.
-  private final Runs runs = new Runs();
+  private final Batches runs = new Batches();
   private @Nullable ConsumeCall call;
   private @Nullable Search search;
   private int reconnects;
@@ -200,10 +200,10 @@ public final class Worker implements AutoCloseable {
       }
       from.heard(times.timeout());
       search = null;
-      frame.getRunsList().forEach(runs::add);
+      frame.getBatchesList().forEach(runs::add);
       frame.getLostList().forEach(runs::lose);
       for (SettleResult result : frame.getResultsList()) {
-        Runs.Unanswered sent = runs.answer(result);
+        Batches.Unanswered sent = runs.answer(result);
         if (sent != null) {
           boolean repeated = sent.sends > 1;
           BrokerClientException refusal = refusal(result, from.node());
@@ -215,7 +215,7 @@ public final class Worker implements AutoCloseable {
       }
       addThreadIfNeeded();
     }
-    int count = frame.getRunsList().stream().mapToInt(run -> run.getMessagesCount()).sum();
+    int count = frame.getBatchesList().stream().mapToInt(run -> run.getMessagesCount()).sum();
     nodes.report(ClientEvent.frame(METHOD, from.node(), count));
     if (frame.hasStatus()) {
       reports.add(() -> options.listener().status(frame.getStatus()));

@@ -280,7 +280,7 @@ public final class Queues implements Callable<Integer> {
         };
     long beginNanos = System.nanoTime();
     return with(
-        GroupSettings.newBuilder().addSubjects(subjects).setRun(run),
+        GroupSettings.newBuilder().addSubjects(subjects).setMaxBatchSize(run),
         SUBJECTS / WORKERS,
         counter,
         delivery -> {},

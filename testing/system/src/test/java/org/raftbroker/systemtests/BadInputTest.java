@@ -88,7 +88,7 @@ class BadInputTest {
             "long idempotency key",
             p -> p.setIdempotencyKey("k".repeat(129)),
             INVALID_ARGUMENT,
-            "KEY_INVALID"),
+            "IDEMPOTENCY_KEY_INVALID"),
         call("fetch id 0", b -> b.fetch(fetch("bad-input", 0)), INVALID_ARGUMENT, "ID_INVALID"),
         call("fetch id -1", b -> b.fetch(fetch("bad-input", -1)), INVALID_ARGUMENT, "ID_INVALID"),
         call(
@@ -248,7 +248,7 @@ class BadInputTest {
     Refusal refusal = Refusal.of(() -> cluster.client(2).broker(DEADLINE).publish(other));
 
     assertThat(refusal.code()).as("%s", refusal).isEqualTo(ALREADY_EXISTS);
-    assertThat(refusal.reason()).as("%s", refusal).isEqualTo("KEY_REUSED");
+    assertThat(refusal.reason()).as("%s", refusal).isEqualTo("IDEMPOTENCY_KEY_REUSED");
   }
 
   @Test

@@ -90,7 +90,7 @@ class BrokerctlGroupsTest {
     node.publish("ctl.poison", "second");
 
     try (BrokerClient client = BrokerClient.connect(address);
-        Worker worker = client.consume("ctl-poison", delivery -> delivery.park("no\ngood"))) {
+        Worker worker = client.consume("ctl-poison", delivery -> delivery.deadLetter("no\ngood"))) {
       awaitDeadLetters(client, 1L, 2L);
       assertThat(ctl("dead-letters resend ctl-poison --all"))
           .containsExactly(

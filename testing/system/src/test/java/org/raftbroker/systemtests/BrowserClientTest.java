@@ -138,7 +138,10 @@ class BrowserClientTest {
     try (BrokerClient admin =
         BrokerClient.connect("127.0.0.1:" + cluster.node(1).place().grpcPort())) {
       var settings =
-          GroupSettings.newBuilder().addSubjects("web.work").setRun(10).setRetryMinMillis(1);
+          GroupSettings.newBuilder()
+              .addSubjects("web.work")
+              .setMaxBatchSize(10)
+              .setRetryMinMillis(1);
       admin.groups().create("web", settings.build()).join();
       List.of("first", "fails once", "drains", "left")
           .forEach(body -> cluster.client(1).publish("web.work", body));

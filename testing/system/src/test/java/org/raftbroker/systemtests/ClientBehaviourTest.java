@@ -95,7 +95,8 @@ class ClientBehaviourTest {
     assertThat(client.publish(subject, "a")).isEqualTo("1");
     assertThat(client.ask("publish", subject, "b", "key", 0)).isEqualTo("2");
     assertThat(client.ask("publish", subject, "b", "key", 0)).isEqualTo("2");
-    assertThat(client.ask("publish", subject, "c", "key", 0)).startsWith("error KEY_REUSED");
+    assertThat(client.ask("publish", subject, "c", "key", 0))
+        .startsWith("error IDEMPOTENCY_KEY_REUSED");
     assertThat(client.ask("fetch", subject, 2)).isEqualTo("2 b");
     assertThat(client.ask("fetch", subject, 3)).startsWith("error ID_NOT_PUBLISHED");
   }
@@ -538,7 +539,11 @@ class ClientBehaviourTest {
 
   private void createGroup(Duration lease) {
     GroupSettings.Builder settings = GroupSettings.newBuilder().addSubjects(group + ".>");
-    settings.setRun(10).setLeaseMillis(lease.toMillis()).setMaxAttempts(3).setRetryMinMillis(1);
+    settings
+        .setMaxBatchSize(10)
+        .setLeaseMillis(lease.toMillis())
+        .setMaxAttempts(3)
+        .setRetryMinMillis(1);
     admin.groups().create(group, settings.build()).join();
   }
 

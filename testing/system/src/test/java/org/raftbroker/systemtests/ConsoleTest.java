@@ -298,7 +298,7 @@ class ConsoleTest {
           .create("billing", GroupSettings.newBuilder().addSubjects("console.invoices").build())
           .join();
       try (Worker worker =
-          client.consume("billing", delivery -> delivery.park("the customer is unknown"))) {
+          client.consume("billing", delivery -> delivery.deadLetter("the customer is unknown"))) {
         await("both are parked", () -> client.groups().deadLetters("billing").count() == 2);
         worker.drain();
       }

@@ -2,7 +2,7 @@ package org.raftbroker.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.raftbroker.proto.Settlement.Action.DONE;
+import static org.raftbroker.proto.Settlement.Action.ACK;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
@@ -56,7 +56,7 @@ class DiskFullTest {
       assertThat(cluster.node(n).httpStatus("/readyz")).isEqualTo(200);
     }
     try (Taker worker = new Taker(cluster.client(2), "jobs", 1)) {
-      assertThat(worker.settle(cluster.client(3), worker.next(), DONE)).isEmpty();
+      assertThat(worker.settle(cluster.client(3), worker.next(), ACK)).isEmpty();
     }
     purge(cluster.client(2));
 

@@ -77,7 +77,7 @@ class GreedyClientTest {
           .allSatisfy(
               refusal -> {
                 assertThat(refusal.code()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
-                assertThat(refusal.reason()).isEqualTo("TOO_MUCH_UNREAD");
+                assertThat(refusal.reason()).isEqualTo("SLOW_CONSUMER");
                 assertThat(refusal.message()).contains("4194", "a quarter of its heap", "read");
               });
       othersAreServed(cluster);

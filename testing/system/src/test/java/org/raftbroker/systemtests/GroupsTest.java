@@ -3,8 +3,8 @@ package org.raftbroker.systemtests;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
-import static org.raftbroker.proto.Settlement.Action.DONE;
-import static org.raftbroker.proto.Settlement.Action.PARK;
+import static org.raftbroker.proto.Settlement.Action.ACK;
+import static org.raftbroker.proto.Settlement.Action.DEAD_LETTER;
 import static org.raftbroker.proto.Settlement.Action.RETRY;
 
 import com.google.protobuf.ByteString;
@@ -76,7 +76,7 @@ class GroupsTest {
         }
         ids.computeIfAbsent(next.getMessage().getSubject(), subject -> new ArrayList<>())
             .add(next.getMessage().getId());
-        assertThat(worker.settle(cluster.client(1 + i % 3), next, DONE)).isEmpty();
+        assertThat(worker.settle(cluster.client(1 + i % 3), next, ACK)).isEmpty();
       }
       worker.awaitIdle(Idle.NOTHING_NEW);
     }
@@ -103,7 +103,7 @@ class GroupsTest {
         DeadLetterRequest.newBuilder().setGroup("letters").setSubject("letters.a").setId(1).build();
 
     try (Taker worker = new Taker(cluster.client(2), "letters", 1)) {
-      worker.settle(node, worker.next(), PARK);
+      worker.settle(node, worker.next(), DEAD_LETTER);
       assertThat(
               admin(cluster)
                   .deleteSubject(DeleteSubjectRequest.newBuilder().setSubject("letters.a").build())
@@ -111,7 +111,7 @@ class GroupsTest {
           .isEqualTo(2);
       for (String subject : List.of("letters.d", "letters.b", "letters.c")) {
         node.publish(subject, "m");
-        worker.settle(node, worker.next(), PARK);
+        worker.settle(node, worker.next(), DEAD_LETTER);
       }
       ListDeadLettersRequest.Builder list =
           ListDeadLettersRequest.newBuilder().setGroup("letters").setPageSize(3);
@@ -135,7 +135,7 @@ class GroupsTest {
     }
     assertThat(Refusal.of(() -> admin(cluster).resendDeadLetter(letter)).reason())
         .isEqualTo("DEAD_LETTER_NOT_FOUND");
-    assertThat(describe(cluster, "letters").getParked()).isEqualTo(3);
+    assertThat(describe(cluster, "letters").getDeadLetters()).isEqualTo(3);
   }
 
   @Test
@@ -183,12 +183,14 @@ class GroupsTest {
           .isEqualTo(2);
 
       assertThat(worker.next().getMessage().getId()).isEqualTo(1);
-      assertThat(worker.settle(node, beforeSeek, DONE)).isEqualTo("LEASE_LOST");
+      assertThat(worker.settle(node, beforeSeek, ACK)).isEqualTo("LEASE_LOST");
     }
     assertThat(Taker.create(node, "moved", subjects("moved")).getName())
         .as("with the same settings")
         .isEqualTo("moved");
-    assertThat(Refusal.of(() -> Taker.create(node, "moved", subjects("moved").setRun(2))).reason())
+    assertThat(
+            Refusal.of(() -> Taker.create(node, "moved", subjects("moved").setMaxBatchSize(2)))
+                .reason())
         .isEqualTo("GROUP_EXISTS");
     assertThat(admin(cluster).deleteGroup(DeleteGroupRequest.newBuilder().setName("moved").build()))
         .isNotNull();
@@ -236,7 +238,7 @@ class GroupsTest {
           .isGreaterThanOrEqualTo(delayed.getPublishedAtMillis() + 9_000);
       assertThat(List.of(held.getLease().getAttempt(), held.getLastFailure()))
           .containsExactly(2, "because");
-      assertThat(worker.settle(survivor, held, DONE)).isEmpty();
+      assertThat(worker.settle(survivor, held, ACK)).isEmpty();
     }
   }
 
@@ -251,7 +253,11 @@ class GroupsTest {
     Taker.create(
         node,
         "hung",
-        subjects("hung").setRun(2).setLeaseMillis(100).setRetryMinMillis(1).setRetryMaxMillis(1));
+        subjects("hung")
+            .setMaxBatchSize(2)
+            .setLeaseMillis(100)
+            .setRetryMinMillis(1)
+            .setRetryMaxMillis(1));
     node.publish("hung", "first");
     node.publish("hung", "second");
     int shard =
@@ -270,7 +276,7 @@ class GroupsTest {
                       .setSettings(GroupSettings.newBuilder().setLeaseMillis(300_000))
                       .build());
       try (Taker other = new Taker(node, "hung", 1)) {
-        assertThat(other.settle(node, other.next(), DONE)).isEmpty();
+        assertThat(other.settle(node, other.next(), ACK)).isEmpty();
       }
 
       assertThat(
@@ -365,17 +371,17 @@ class GroupsTest {
     NodeClient node = cluster.client(1);
     Taker.create(node, "strict", subjects("strict.>"));
     Function<Worker.Builder, Refusal> take =
-        worker -> Refusal.of(() -> node.broker(BOUND).take(worker.build()).next());
+        worker -> Refusal.of(() -> node.broker(BOUND).receive(worker.build()).next());
 
     assertThat(
             List.of(
                 Refusal.of(() -> Taker.create(node, "a b", subjects("a"))),
                 Refusal.of(() -> Taker.create(node, "g", GroupSettings.newBuilder())),
-                Refusal.of(() -> Taker.create(node, "g", subjects("a").setRun(1_001))),
+                Refusal.of(() -> Taker.create(node, "g", subjects("a").setMaxBatchSize(1_001))),
                 Refusal.of(
                     () ->
                         Taker.create(
-                            node, "g", subjects("a").setUnordered(true).setStopWhenParked(true))),
+                            node, "g", subjects("a").setUnordered(true).setStopOnDeadLetter(true))),
                 Refusal.of(
                     () ->
                         admin(cluster)
@@ -412,7 +418,7 @@ class GroupsTest {
                             .settle(
                                 SettleRequest.newBuilder()
                                     .setGroup("strict")
-                                    .addSettlements(Settlement.newBuilder().setAction(DONE))
+                                    .addSettlements(Settlement.newBuilder().setAction(ACK))
                                     .build()))
                 .reason())
         .isEqualTo("SETTLEMENT_INVALID");

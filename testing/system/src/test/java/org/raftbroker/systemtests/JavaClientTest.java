@@ -109,20 +109,21 @@ class JavaClientTest {
       client.publish("java.work", body("poison")).join();
       Worker worker =
           client.consume(
-              WorkerOptions.of("java").listenedToBy(listener), delivery -> delivery.park("no"));
+              WorkerOptions.of("java").listenedToBy(listener),
+              delivery -> delivery.deadLetter("no"));
 
-      assertThat(next.call()).isEqualTo("PARK 1 null false");
+      assertThat(next.call()).isEqualTo("DEAD_LETTER 1 null false");
       assertThat(groups.readDeadLetter("java", "java.work", 1).join().getBody())
           .isEqualTo(body("poison"));
       assertThat(groups.resendDeadLetter("java", "java.work", 1).join()).isEqualTo(2);
-      assertThat(next.call()).isEqualTo("PARK 2 null false");
+      assertThat(next.call()).isEqualTo("DEAD_LETTER 2 null false");
       assertThat(groups.deadLetters("java")).map(DeadLetter::getId).containsExactly(2L);
       groups.dropDeadLetter("java", "java.work", 2).join();
       assertThat(groups.deadLetters("java")).isEmpty();
       groups.seek("java", "java.work", 2).join();
-      assertThat(next.call()).isEqualTo("PARK 2 null false");
+      assertThat(next.call()).isEqualTo("DEAD_LETTER 2 null false");
       groups.seek("java", GroupStart.newBuilder().setEarliest(true).build()).join();
-      assertThat(next.call()).isEqualTo("PARK 1 null false");
+      assertThat(next.call()).isEqualTo("DEAD_LETTER 1 null false");
 
       worker.drain();
       worker.await();

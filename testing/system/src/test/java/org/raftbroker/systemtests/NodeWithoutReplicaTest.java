@@ -74,7 +74,7 @@ class NodeWithoutReplicaTest {
                   .getLeaderId())
           .isNotEmpty();
 
-      assertThat(worker.settle(outside, first, Settlement.Action.DONE)).isEmpty();
+      assertThat(worker.settle(outside, first, Settlement.Action.ACK)).isEmpty();
       outside.publish("jobs.a", "m2");
       assertThat(worker.next().getMessage().getId()).isEqualTo(2);
       assertThat(List.of(jobs.take().getId(), jobs.take().getId())).containsExactly(1L, 2L);

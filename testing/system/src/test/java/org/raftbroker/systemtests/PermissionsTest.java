@@ -158,7 +158,7 @@ class PermissionsTest {
     } else if (request instanceof SettleRequest.Builder settle) {
       settle
           .addSettlementsBuilder()
-          .setAction(Settlement.Action.DONE)
+          .setAction(Settlement.Action.ACK)
           .getLeaseBuilder()
           .setSubject("other.a")
           .setId(1)
@@ -224,7 +224,7 @@ class PermissionsTest {
     Taker.create(
         cluster.nodes.client(1), "worker", GroupSettings.newBuilder().addSubjects("worker.>"));
     Iterator<ConsumeResponse> frames =
-        worker.broker(BOUND).take(Worker.newBuilder().setGroup("worker").build());
+        worker.broker(BOUND).receive(Worker.newBuilder().setGroup("worker").build());
     assertThat(frames.next().hasStatus()).isTrue();
 
     cluster.administer("permissions revoke key:worker consume worker.>");

@@ -160,7 +160,8 @@ class SharedStorageTest {
     NodeClient node = cluster().client(1);
     publishAll(node, "cold.a", 1, 5);
     awaitAllArchived(cluster());
-    Taker.create(node, "archived", GroupSettings.newBuilder().addSubjects("cold.>").setRun(2));
+    Taker.create(
+        node, "archived", GroupSettings.newBuilder().addSubjects("cold.>").setMaxBatchSize(2));
 
     try (Taker worker = new Taker(node, "archived", 1);
         Inbox<MessageResponse> all =
@@ -174,7 +175,7 @@ class SharedStorageTest {
             .containsOnly(ByteString.copyFromUtf8("m" + id));
         assertThat(
                 worker.settle(
-                    node, next, id == 5 ? Settlement.Action.PARK : Settlement.Action.DONE))
+                    node, next, id == 5 ? Settlement.Action.DEAD_LETTER : Settlement.Action.ACK))
             .isEmpty();
       }
     }
@@ -346,7 +347,8 @@ class SharedStorageTest {
               long left = 0;
               for (int n = 1; n <= nodes.size(); n++) {
                 for (int shard = 0; shard < nodes.shards(); shard++) {
-                  left += nodes.replica(n, shard).map(Replica::getBacklogMessages).orElse(1L);
+                  left +=
+                      nodes.replica(n, shard).map(Replica::getArchiveBacklogMessages).orElse(1L);
                 }
               }
               return left == 0;

@@ -20,7 +20,7 @@ import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** A worker that uses only {@code Take} and {@code Settle}, as curl would. */
+/** A worker that uses only {@code Receive} and {@code Settle}, as curl would. */
 final class Taker implements AutoCloseable {
   private static final Duration BOUND = Duration.ofSeconds(30);
 
@@ -33,7 +33,7 @@ final class Taker implements AutoCloseable {
     this.frames =
         Inbox.open(
             node,
-            BrokerGrpc.getTakeMethod(),
+            BrokerGrpc.getReceiveMethod(),
             Worker.newBuilder()
                 .setGroup(group)
                 .setName("taker")
@@ -49,7 +49,7 @@ final class Taker implements AutoCloseable {
 
   LeasedMessage next() throws InterruptedException {
     if (arrived.isEmpty()) {
-      readUntil(frame -> frame.getRunsCount() > 0);
+      readUntil(frame -> frame.getBatchesCount() > 0);
     }
     return arrived.remove();
   }
@@ -65,7 +65,7 @@ final class Taker implements AutoCloseable {
     ConsumeResponse frame;
     do {
       frame = frames.take();
-      frame.getRunsList().forEach(run -> arrived.addAll(run.getMessagesList()));
+      frame.getBatchesList().forEach(run -> arrived.addAll(run.getMessagesList()));
       assertThat(deadlineNanos - System.nanoTime())
           .as("time left; the last frame is %s", frame)
           .isPositive();

@@ -343,7 +343,7 @@ final class Agenda {
    * find room.
    */
   private boolean isCrowded(String prefix) {
-    Share share = group.settings().getFairTokens() == 0 ? null : shares.get(prefix);
+    Share share = group.settings().getFairnessDepth() == 0 ? null : shares.get(prefix);
     return share != null && share.lanes.size() >= limit.getAsInt() - queued;
   }
 
@@ -353,7 +353,7 @@ final class Agenda {
    */
   private String shareOf(String name) {
     int end = 0;
-    for (int tokens = group.settings().getFairTokens(); tokens > 0; tokens--) {
+    for (int tokens = group.settings().getFairnessDepth(); tokens > 0; tokens--) {
       end = name.indexOf('.', end) + 1;
       if (end == 0) {
         return name;

@@ -14,7 +14,7 @@ import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.DispatchedRun;
+import org.raftbroker.proto.peer.DispatchedBatch;
 
 /**
  * A worker at the leader of one shard: what it holds, and its next frame. Only touched on the
@@ -128,10 +128,10 @@ final class AttachedWorker {
         : unreadBytes;
   }
 
-  void send(HeldRun run, DispatchedRun content, long nowNanos) {
+  void send(HeldRun run, DispatchedBatch content, long nowNanos) {
     sentNanos = nowNanos;
     hold(run);
-    frame().addRuns(content);
+    frame().addBatches(content);
     unreadBytes += content.getSerializedSize();
     lent -= attach.getBorrows() ? 1 : 0;
   }
@@ -180,7 +180,7 @@ final class AttachedWorker {
   /** Sends what has accumulated, as one frame. */
   void flush() {
     while (!unanswered.isEmpty() && unanswered.element().all.isDone()) {
-      frame().addAllVerdicts(unanswered.remove().all.join());
+      frame().addAllSettleStatuses(unanswered.remove().all.join());
     }
     boolean hasLeft = leaving && unanswered.isEmpty();
     if (hasLeft) {

@@ -141,7 +141,7 @@ public final class Dispatcher {
     return answer.exceptionally(
         failure ->
             GroupAnswer.newBuilder()
-                .setRefusal(BrokerException.of(failure, Reason.NO_QUORUM).toProto())
+                .setRefusal(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE).toProto())
                 .build());
   }
 

@@ -10,8 +10,8 @@ import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.SubjectId;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
@@ -56,7 +56,7 @@ record GroupAnswers(Reign reign, GroupQuestion question, CompletableFuture<Group
           reign
               .queue(group())
               .settle(question.getSettle().getSettlementsList())
-              .thenApply(found::addAllVerdicts);
+              .thenApply(found::addAllSettleStatuses);
       case DEAD_LETTERS -> {
         SubjectId after = question.getDeadLetters().getAfter();
         yield completedFuture(
@@ -69,7 +69,7 @@ record GroupAnswers(Reign reign, GroupQuestion question, CompletableFuture<Group
       }
       case DEAD_LETTER -> {
         SubjectId which = question.getDeadLetter();
-        DeadLetter letter =
+        LogDeadLetter letter =
             reign.reader.deadLetter(group(), Subject.accepted(which.getSubject()), which.getId());
         yield completedFuture(letter == null ? found : found.addDeadLetters(letter));
       }
@@ -94,7 +94,7 @@ record GroupAnswers(Reign reign, GroupQuestion question, CompletableFuture<Group
               .formatted(step.id(), subject, head, head + 1));
     }
     // Every replica holds all that an entry resends in memory, so the entry must not resend much.
-    DeadLetter letter =
+    LogDeadLetter letter =
         step.kind() == Step.Kind.RESEND
             ? reign.reader.deadLetter(group(), subject, step.id())
             : null;

@@ -22,11 +22,11 @@ import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.peer.DispatchRequest;
+import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
-import org.raftbroker.proto.peer.DispatchedRun;
 import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupState;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -127,7 +127,7 @@ final class GroupQueue {
   }
 
   /** Applies the settlements of a call, which waits for the verdicts. */
-  CompletableFuture<List<Verdict>> settle(List<Settlement> settlements) {
+  CompletableFuture<List<SettleStatus>> settle(List<Settlement> settlements) {
     proposer.hurry();
     return leases.settle(settlements).all;
   }
@@ -229,12 +229,12 @@ final class GroupQueue {
       hasMore |= takeTurns(nowMillis);
     }
     if (!proposer.isFull()) {
-      leases.parkNext();
+      leases.storeNextDeadLetter();
     }
     int ready = mayLease ? agenda.ready() : 0;
     offerWork(ready);
     // A share with one subject has no other lane to use its turns.
-    proposer.flushIfDue(group.settings().getFairTokens() == 0 ? ready : 0, leases.inFlight);
+    proposer.flushIfDue(group.settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight);
     workers.values().forEach(AttachedWorker::flush);
     if (hasMore) {
       wake();
@@ -279,8 +279,8 @@ final class GroupQueue {
   /** Returns the bytes of the run. */
   private int lease(Lane lane, List<StoredMessage> messages, AttachedWorker worker) {
     long token = reign.nextToken();
-    DispatchedRun.Builder run =
-        DispatchedRun.newBuilder().setLeaseMillis(group.settings().getLeaseMillis());
+    DispatchedBatch.Builder run =
+        DispatchedBatch.newBuilder().setLeaseMillis(group.settings().getLeaseMillis());
     List<Lease> granted = new ArrayList<>(messages.size());
     for (StoredMessage message : messages) {
       Cursor.Open open = Objects.requireNonNull(lane.cursor.unsettled(message.id()));
@@ -301,7 +301,7 @@ final class GroupQueue {
                       ? ""
                       : reign.reader.lastFailure(group, lane.subject, message.id())));
     }
-    DispatchedRun content = run.build();
+    DispatchedBatch content = run.build();
     worker.send(leases.grant(token, lane, granted), content, reign.nanos());
     return content.getSerializedSize();
   }
@@ -362,7 +362,7 @@ final class GroupQueue {
         .setBacklog(count.getBacklog())
         .setOldestAgeMillis(count.getOldestAgeMillis())
         .setInFlight(leases.inFlight)
-        .setParked(stored == null ? 0 : stored.parked())
+        .setDeadLetters(stored == null ? 0 : stored.deadLetters())
         .build();
   }
 

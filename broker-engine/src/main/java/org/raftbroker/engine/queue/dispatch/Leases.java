@@ -19,8 +19,8 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Settlement;
-import org.raftbroker.proto.admin.DeadLetter;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.storage.MessageRun;
 
 /**
@@ -28,7 +28,7 @@ import org.raftbroker.storage.MessageRun;
  * expire. It turns what happens to them into steps. Only touched on the dispatcher's thread.
  */
 final class Leases {
-  private static final long PARK_RETRY_MILLIS = 1_000;
+  private static final long DEAD_LETTER_RETRY_MILLIS = 1_000;
 
   private final GroupQueue queue;
   private final Reign reign;
@@ -36,15 +36,15 @@ final class Leases {
 
   // Dead letters without their content. It is read for one at a time, because each may have
   // megabytes.
-  private final Queue<Parking> parking = new ArrayDeque<>();
+  private final Queue<PendingLetter> pendingLetters = new ArrayDeque<>();
   private boolean readsContent;
 
-  private record Parking(Lane lane, DeadLetter letter, Consumer<Verdict> answer) {}
+  private record PendingLetter(Lane lane, LogDeadLetter letter, Consumer<SettleStatus> answer) {}
 
   /** Messages in all runs. */
   int inFlight;
 
-  /** Messages that were done or parked. */
+  /** Messages that were acknowledged or dead-lettered. */
   long settled;
 
   Leases(GroupQueue queue, Reign reign) {
@@ -53,12 +53,15 @@ final class Leases {
   }
 
   boolean isEmpty() {
-    return runs.isEmpty() && parking.isEmpty();
+    return runs.isEmpty() && pendingLetters.isEmpty();
   }
 
-  /** Returns how many messages it keeps in memory: those in runs, and those that it must park. */
+  /**
+   * Returns how many messages it keeps in memory: those in runs, and those that it must
+   * dead-letter.
+   */
   int size() {
-    return inFlight + parking.size();
+    return inFlight + pendingLetters.size();
   }
 
   HeldRun grant(long token, Lane lane, List<Lease> leases) {
@@ -160,7 +163,7 @@ final class Leases {
     return verdicts;
   }
 
-  private void settle(Settlement settlement, Consumer<Verdict> answer) {
+  private void settle(Settlement settlement, Consumer<SettleStatus> answer) {
     Lease lease = settlement.getLease();
     HeldRun known = runs.get(lease.getToken());
     HeldRun run = known == null ? claim(List.of(lease)) : known;
@@ -168,12 +171,12 @@ final class Leases {
       end(run); // it has expired, and its worker has just shown that it is alive
     }
     if (run == null || !run.leases.contains(lease)) {
-      answer.accept(Verdict.LEASE_LOST);
+      answer.accept(SettleStatus.LEASE_LOST);
     } else if (settlement.getAction() == Settlement.Action.EXTEND) {
-      renew(run, settlement.getMillis());
-      answer.accept(Verdict.SETTLED);
+      renew(run, settlement.getLeaseMillis());
+      answer.accept(SettleStatus.SETTLED);
     } else if (!lease.equals(run.leases.element())) {
-      answer.accept(Verdict.OUT_OF_ORDER);
+      answer.accept(SettleStatus.OUT_OF_ORDER);
     } else {
       conclude(run, settlement, answer);
       if (run.leases.isEmpty()) {
@@ -185,14 +188,13 @@ final class Leases {
   }
 
   /** Ends the first lease of a run; unless it is done, also the others. */
-  private void conclude(HeldRun run, Settlement settlement, Consumer<Verdict> answer) {
+  private void conclude(HeldRun run, Settlement settlement, Consumer<SettleStatus> answer) {
     Lane lane = run.lane();
     Lease lease = drop(run);
     Group group = queue.group();
-    long millis = settlement.getMillis();
+    long millis = settlement.getDelayMillis();
     switch (settlement.getAction()) {
-      case DONE ->
-          propose(lane, Step.done(lane.subject, lease.getId(), lease.getAttempt()), answer);
+      case ACK -> propose(lane, Step.ack(lane.subject, lease.getId(), lease.getAttempt()), answer);
       case RELEASE ->
           propose(
               lane,
@@ -202,13 +204,13 @@ final class Leases {
                   lease.getAttempt(),
                   millis == 0 ? 0 : reign.millis() + millis),
               answer);
-      case RETRY, PARK -> {
-        if (settlement.getAction() == Settlement.Action.PARK
+      case RETRY, DEAD_LETTER -> {
+        if (settlement.getAction() == Settlement.Action.DEAD_LETTER
             || lease.getAttempt() >= group.settings().getMaxAttempts()) {
-          parking.add(
-              new Parking(
+          pendingLetters.add(
+              new PendingLetter(
                   lane,
-                  DeadLetter.newBuilder()
+                  LogDeadLetter.newBuilder()
                       .setSubject(lease.getSubject())
                       .setId(lease.getId())
                       .setAttempts(lease.getAttempt())
@@ -234,55 +236,55 @@ final class Leases {
       case EXTEND, ACTION_UNSPECIFIED, UNRECOGNIZED ->
           throw new IllegalStateException(settlement.getAction() + " ends no lease");
     }
-    if (settlement.getAction() != Settlement.Action.DONE) {
+    if (settlement.getAction() != Settlement.Action.ACK) {
       release(run);
     }
   }
 
   /**
-   * Reads the message of the next dead letter again, because runs keep none, and proposes to park
+   * Reads the message of the next dead letter again, because runs keep none, and proposes to store
    * it.
    */
-  void parkNext() {
-    Parking next = readsContent ? null : parking.peek();
+  void storeNextDeadLetter() {
+    PendingLetter next = readsContent ? null : pendingLetters.peek();
     if (next == null) {
       return;
     }
     readsContent = true;
     if (reign.shard.isNearlyFull()) { // a dead letter is a copy
-      reign.later(PARK_RETRY_MILLIS, () -> readsContent = false);
+      reign.later(DEAD_LETTER_RETRY_MILLIS, () -> readsContent = false);
       return;
     }
     reign.when(
         reign.shard.readHere(next.lane.subject, next.letter.getId(), 1),
         (read, failure) -> {
           if (read == null) {
-            reign.later(PARK_RETRY_MILLIS, () -> readsContent = false);
+            reign.later(DEAD_LETTER_RETRY_MILLIS, () -> readsContent = false);
             return;
           }
           readsContent = false;
-          if (parking.remove(next)) {
-            propose(next.lane, parked(next, read), next.answer);
+          if (pendingLetters.remove(next)) {
+            propose(next.lane, deadLetterStep(next, read), next.answer);
           }
         });
   }
 
-  /** Refuses the settlements that still wait to be parked, because the queue ends. */
+  /** Refuses the settlements that still wait for their dead letters, because the queue ends. */
   void abandon() {
-    parking.forEach(waiting -> waiting.answer.accept(Verdict.LEASE_LOST));
-    parking.clear();
+    pendingLetters.forEach(waiting -> waiting.answer.accept(SettleStatus.LEASE_LOST));
+    pendingLetters.clear();
   }
 
-  private static Step parked(Parking parking, MessageRun read) {
-    DeadLetter letter = parking.letter;
+  private static Step deadLetterStep(PendingLetter pending, MessageRun read) {
+    LogDeadLetter letter = pending.letter;
     if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
-      return Step.done(
-          parking.lane.subject,
+      return Step.ack(
+          pending.lane.subject,
           letter.getId(),
           letter.getAttempts()); // it has expired, or was removed
     }
     MessageResponse message = MessageFrame.decode(read.messages().get(0).frame());
-    return Step.park(
+    return Step.deadLetter(
         letter.toBuilder()
             .setPublishedAtMillis(message.getPublishedAtMillis())
             .setBody(message.getBody())
@@ -291,15 +293,17 @@ final class Leases {
   }
 
   /** Proposes the step of a taken id, which stays taken until the step is committed. */
-  private void propose(Lane lane, Step step, Consumer<Verdict> answer) {
+  private void propose(Lane lane, Step step, Consumer<SettleStatus> answer) {
     queue.propose(
         lane,
         step,
         applied -> {
           lane.giveBack(step.id());
           settled +=
-              applied && (step.kind() == Step.Kind.DONE || step.kind() == Step.Kind.PARK) ? 1 : 0;
-          answer.accept(applied ? Verdict.SETTLED : Verdict.LEASE_LOST);
+              applied && (step.kind() == Step.Kind.ACK || step.kind() == Step.Kind.DEAD_LETTER)
+                  ? 1
+                  : 0;
+          answer.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST);
         });
   }
 

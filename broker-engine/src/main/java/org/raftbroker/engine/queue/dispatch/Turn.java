@@ -103,7 +103,7 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
     List<StoredMessage> run = new ArrayList<>(List.of(first));
     int bytes = first.frame().length;
     for (long id = first.id() + 1;
-        run.size() < queue.group().settings().getRun()
+        run.size() < queue.group().settings().getMaxBatchSize()
             && lane.isFree(id)
             && lane.dueMillis(id) <= nowMillis;
         id++) {
@@ -122,7 +122,7 @@ record Turn(GroupQueue queue, Reign reign, Lane lane, long nowMillis) {
 
   /** Finds out whether an id that the store lacks is in the archive, or begins a gap. */
   private void load(long id) {
-    int runBytes = 1 + USUAL_BYTES * (queue.group().settings().getRun() - 1);
+    int runBytes = 1 + USUAL_BYTES * (queue.group().settings().getMaxBatchSize() - 1);
     int maxBytes = Math.min(MAX_RUN_BYTES, runBytes + (mayReadAhead() ? ReadAhead.MAX_BYTES : 0));
     await(
         id,

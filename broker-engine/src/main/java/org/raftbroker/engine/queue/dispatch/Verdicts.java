@@ -3,7 +3,7 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.peer.SettleStatus;
 
 /**
  * The results of the settlements of one request, which become known one by one. Only touched on the
@@ -11,17 +11,17 @@ import org.raftbroker.proto.peer.Verdict;
  */
 final class Verdicts {
   /** Completes when all are known. */
-  final CompletableFuture<List<Verdict>> all = new CompletableFuture<>();
+  final CompletableFuture<List<SettleStatus>> all = new CompletableFuture<>();
 
-  private final Verdict[] verdicts;
+  private final SettleStatus[] verdicts;
   private int unknown;
 
   Verdicts(int count) {
-    verdicts = new Verdict[count];
+    verdicts = new SettleStatus[count];
     unknown = count;
   }
 
-  void set(int position, Verdict verdict) {
+  void set(int position, SettleStatus verdict) {
     verdicts[position] = verdict;
     if (--unknown == 0) {
       all.complete(Arrays.asList(verdicts));

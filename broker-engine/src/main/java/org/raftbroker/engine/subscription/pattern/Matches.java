@@ -89,7 +89,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
       log.atError().setCause(failure).log("reading a pattern failed unexpectedly");
     }
     return MatchAnswer.newBuilder()
-        .setRefusal(BrokerException.of(failure, Reason.SHARD_STOPPED).toProto())
+        .setRefusal(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE).toProto())
         .build();
   }
 
@@ -97,7 +97,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
     ReplicatedShard shard = Shards.get(shards, question.getShard());
     if (!shard.servesHere()) {
       throw new BrokerException(
-          Reason.SHARD_STOPPED,
+          Reason.REPLICA_UNAVAILABLE,
           "no replica of shard " + shard.number() + " serves; retry later, or at another node");
     }
     if (!question.hasFrom()) {

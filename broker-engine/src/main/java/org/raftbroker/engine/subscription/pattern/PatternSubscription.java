@@ -75,7 +75,7 @@ public final class PatternSubscription {
                     if (failure == null) {
                       send(number, answer);
                     } else {
-                      end(BrokerException.of(failure, Reason.NO_QUORUM));
+                      end(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE));
                     }
                   },
                   outbound.executor());

@@ -179,7 +179,7 @@ public final class Wildcards {
               turns.compareAndSet(shard, turn, turn + 1);
               long sinceNanos = failedNanos == 0 ? System.nanoTime() | 1 : failedNanos;
               return System.nanoTime() - sinceNanos > PATIENCE_NANOS
-                  ? failedFuture(BrokerException.of(failure, Reason.NO_QUORUM))
+                  ? failedFuture(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE))
                   : completedFuture(question)
                       .thenComposeAsync(again -> read(again, sinceNanos), here.after(RETRY_MILLIS));
             });

@@ -3,9 +3,9 @@ package org.raftbroker.engine.queue.dispatch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
-import static org.raftbroker.proto.Settlement.Action.DONE;
+import static org.raftbroker.proto.Settlement.Action.ACK;
+import static org.raftbroker.proto.Settlement.Action.DEAD_LETTER;
 import static org.raftbroker.proto.Settlement.Action.EXTEND;
-import static org.raftbroker.proto.Settlement.Action.PARK;
 import static org.raftbroker.proto.Settlement.Action.RELEASE;
 import static org.raftbroker.proto.Settlement.Action.RETRY;
 
@@ -47,18 +47,18 @@ import org.raftbroker.proto.GroupStatus.Idle;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
-import org.raftbroker.proto.admin.DeadLetter;
-import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DeadLettersQuestion;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
-import org.raftbroker.proto.peer.DispatchedRun;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
-import org.raftbroker.proto.peer.Verdict;
+import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -108,11 +108,11 @@ final class DispatcherTest {
     assertThat(names(first, worker.next())).containsExactly("a#1", "b#1");
 
     Runnable commit = leader.delayCommits();
-    worker.send(first, DONE);
+    worker.send(first, ACK);
     worker.awaitIdle(Idle.SUBJECTS_BUSY);
     commit.run();
 
-    assertThat(worker.verdict()).isEqualTo(Verdict.SETTLED);
+    assertThat(worker.verdict()).isEqualTo(SettleStatus.SETTLED);
     assertThat(names(worker.next())).containsExactly("a#2");
   }
 
@@ -124,32 +124,32 @@ final class DispatcherTest {
     Lease poison = failing.next();
     leader.isNearlyFull = true;
 
-    failing.send(poison, PARK);
+    failing.send(poison, DEAD_LETTER);
 
     await()
         .during(Duration.ofMillis(300))
         .atMost(BOUND)
-        .until(() -> leader.shard.reader().groups("", 1).get(0).parked() == 0);
+        .until(() -> leader.shard.reader().groups("", 1).get(0).deadLetters() == 0);
     leader.isNearlyFull = false;
-    assertThat(failing.verdict()).isEqualTo(Verdict.SETTLED);
+    assertThat(failing.verdict()).isEqualTo(SettleStatus.SETTLED);
   }
 
   @Test
-  void aPoisonMessageIsParkedAfterExactlyItsAttemptsAndItsNeighboursLoseNone() {
+  void aPoisonMessageIsDeadLetteredAfterExactlyItsAttemptsAndItsNeighboursLoseNone() {
     create(
         settings()
-            .setRun(3)
+            .setMaxBatchSize(3)
             .setMaxAttempts(3)
             .setRetryMinMillis(60_000)
             .setRetryMaxMillis(100_000));
     leader.publish(Stream.of("a", "a", "a"));
     TestWorker worker = new TestWorker(1);
 
-    assertThat(worker.settle(worker.nextRun().get(0), RETRY)).isEqualTo(Verdict.SETTLED);
+    assertThat(worker.settle(worker.nextRun().get(0), RETRY)).isEqualTo(SettleStatus.SETTLED);
     leader.publish(Stream.of("b"));
-    assertThat(worker.settle(worker.next(), DONE))
+    assertThat(worker.settle(worker.next(), ACK))
         .as("another subject, meanwhile")
-        .isEqualTo(Verdict.SETTLED);
+        .isEqualTo(SettleStatus.SETTLED);
     leader.moveClock(Duration.ofSeconds(60));
     worker.settle(worker.nextRun().get(0), RETRY);
     leader.moveClock(Duration.ofSeconds(61));
@@ -167,34 +167,34 @@ final class DispatcherTest {
             ask(question -> question.setDeadLetters(DeadLettersQuestion.newBuilder().setLimit(9)))
                 .getDeadLettersList())
         .map(
-            DeadLetter::getId,
-            DeadLetter::getAttempts,
-            DeadLetter::getReason,
-            DeadLetter::getWorker)
+            LogDeadLetter::getId,
+            LogDeadLetter::getAttempts,
+            LogDeadLetter::getReason,
+            LogDeadLetter::getWorker)
         .containsExactly(tuple(1L, 3, "because", "w1"));
   }
 
   @Test
   void aWorkerThatHangsLosesOneAttemptGetsNothingMoreAndCannotSettleLate() {
-    create(settings().setLeaseMillis(100).setRun(2));
+    create(settings().setLeaseMillis(100).setMaxBatchSize(2));
     leader.publish(Stream.of("a", "a"));
     TestWorker hanging = new TestWorker(1);
     List<Lease> late = hanging.nextRun();
     await().atMost(BOUND).until(() -> hanging.lost.contains(late.get(0).getToken()));
-    update(settings().setRun(2));
+    update(settings().setMaxBatchSize(2));
 
     TestWorker other = new TestWorker(1);
     List<Lease> again = other.nextRun();
 
     assertThat(again).map(Lease::getAttempt).containsExactly(2, 1);
     assertThat(hanging.runs).isEmpty();
-    assertThat(other.settle(again.get(1), DONE)).isEqualTo(Verdict.OUT_OF_ORDER);
-    assertThat(hanging.settle(late.get(0), DONE)).isEqualTo(Verdict.LEASE_LOST);
-    assertThat(other.settle(again.get(0), DONE)).isEqualTo(Verdict.SETTLED);
-    assertThat(hanging.settle(late.get(1), DONE))
+    assertThat(other.settle(again.get(1), ACK)).isEqualTo(SettleStatus.OUT_OF_ORDER);
+    assertThat(hanging.settle(late.get(0), ACK)).isEqualTo(SettleStatus.LEASE_LOST);
+    assertThat(other.settle(again.get(0), ACK)).isEqualTo(SettleStatus.SETTLED);
+    assertThat(hanging.settle(late.get(1), ACK))
         .as("the same id and attempt as the other's")
-        .isEqualTo(Verdict.LEASE_LOST);
-    assertThat(other.settle(again.get(1), DONE)).isEqualTo(Verdict.SETTLED);
+        .isEqualTo(SettleStatus.LEASE_LOST);
+    assertThat(other.settle(again.get(1), ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
   @Test
@@ -208,8 +208,8 @@ final class DispatcherTest {
     skippedNanos.addAndGet(Duration.ofHours(1).toNanos());
     worker.awaitIdle(Idle.SUBJECTS_BUSY);
 
-    assertThat(worker.settle(lease, EXTEND)).isEqualTo(Verdict.SETTLED);
-    assertThat(worker.settle(lease, RELEASE)).isEqualTo(Verdict.SETTLED);
+    assertThat(worker.settle(lease, EXTEND)).isEqualTo(SettleStatus.SETTLED);
+    assertThat(worker.settle(lease, RELEASE)).isEqualTo(SettleStatus.SETTLED);
     assertThat(worker.next().getAttempt()).isEqualTo(1);
   }
 
@@ -228,11 +228,11 @@ final class DispatcherTest {
 
   @Test
   void aNewLeaderKeepsStatedLeasesAndRedeliversTheOthersLaterWithoutAnAttempt() {
-    create(settings().setRun(2));
+    create(settings().setMaxBatchSize(2));
     leader.publish(Stream.of("kept", "kept"));
     TestWorker returning = new TestWorker(1);
     List<Lease> kept = returning.nextRun();
-    returning.settle(kept.get(0), DONE);
+    returning.settle(kept.get(0), ACK);
     leader.publish(Stream.of("orphan"));
     new TestWorker(1).next();
 
@@ -252,8 +252,8 @@ final class DispatcherTest {
     assertThat(idle.next())
         .extracting(Lease::getSubject, Lease::getAttempt)
         .containsExactly("orphan", 1);
-    assertThat(returned.settle(kept.get(0), DONE)).as("a repeat").isEqualTo(Verdict.LEASE_LOST);
-    assertThat(returned.settle(kept.get(1), DONE)).isEqualTo(Verdict.SETTLED);
+    assertThat(returned.settle(kept.get(0), ACK)).as("a repeat").isEqualTo(SettleStatus.LEASE_LOST);
+    assertThat(returned.settle(kept.get(1), ACK)).isEqualTo(SettleStatus.SETTLED);
     assertThat(idle.runs).isEmpty();
   }
 
@@ -285,7 +285,7 @@ final class DispatcherTest {
     assertThat(after.next())
         .extracting(Lease::getSubject, Lease::getAttempt)
         .containsExactly("lost", 1);
-    assertThat(after.settle(arrived, DONE)).isEqualTo(Verdict.SETTLED);
+    assertThat(after.settle(arrived, ACK)).isEqualTo(SettleStatus.SETTLED);
     assertThat(List.of(before.refused, stale.refused, after.refused))
         .containsExactly(true, true, false);
   }
@@ -315,7 +315,7 @@ final class DispatcherTest {
 
   @Test
   void aTenantWithManySubjectsDoesNotDelayAnother() {
-    create(settings().setFairTokens(2));
+    create(settings().setFairnessDepth(2));
     leader.publish(
         Stream.concat(
             IntStream.range(0, 2_000).mapToObj(i -> "jobs.big." + i),
@@ -384,7 +384,7 @@ final class DispatcherTest {
     held.add(worker.next());
     assertThat(held).map(Lease::getSubject).containsExactly("s0", "s0", "healthy");
 
-    held.forEach(lease -> worker.send(lease, DONE));
+    held.forEach(lease -> worker.send(lease, ACK));
     assertThat(worker.finish(14)).allMatch(lease -> lease.getId() > 1_000);
     worker.awaitIdle(Idle.WAITING);
 
@@ -464,8 +464,8 @@ final class DispatcherTest {
     await().atMost(BOUND).until(() -> describe().getInFlight() >= 4);
     assertThat(describe().getInFlight()).isEqualTo(4);
     frozenNanos.set(0);
-    workers.forEach(worker -> worker.settle(worker.next(), PARK));
-    assertThat(describe().getGroup().getParked()).isEqualTo(6);
+    workers.forEach(worker -> worker.settle(worker.next(), DEAD_LETTER));
+    assertThat(describe().getGroup().getDeadLetters()).isEqualTo(6);
   }
 
   /** A resend weighed 50 bytes, so one log entry could publish any number of large letters. */
@@ -478,7 +478,7 @@ final class DispatcherTest {
     TestWorker worker = new TestWorker(1);
     for (int i = 0; i < 4; i++) {
 
-      worker.settle(worker.next(), PARK);
+      worker.settle(worker.next(), DEAD_LETTER);
     }
     worker.link.close();
     List<Integer> messagesByEntry = new CopyOnWriteArrayList<>();
@@ -508,7 +508,7 @@ final class DispatcherTest {
 
   @Test
   void reservedExpiredAndPurgedIdsArePassed() {
-    create(settings().setRun(9));
+    create(settings().setMaxBatchSize(9));
     Subject subject = new Subject("a");
     leader.publish(Stream.of("a", "a"));
     leader.shard.purge(subject, 1).join();
@@ -533,7 +533,7 @@ final class DispatcherTest {
     Lease first = worker.next();
 
     leader.shard.purge(new Subject("a"), 30).join();
-    worker.settle(first, DONE);
+    worker.settle(first, ACK);
 
     assertThat(worker.finish(10)).map(Lease::getId).startsWith(31L).endsWith(40L).isSorted();
   }
@@ -557,10 +557,10 @@ final class DispatcherTest {
 
   @Test
   void aDeadLetterStopsALedgerUntilItIsDroppedAndASeekTakesLeasesAway() {
-    create(settings().setStopWhenParked(true));
+    create(settings().setStopOnDeadLetter(true));
     leader.publish(Stream.of("a", "a"));
     TestWorker worker = new TestWorker(2);
-    worker.settle(worker.next(), PARK);
+    worker.settle(worker.next(), DEAD_LETTER);
     assertThat(describe().getCount().getStoppedSubjects()).isEqualTo(1);
     worker.awaitIdle(Idle.SUBJECTS_STOPPED);
 
@@ -570,7 +570,7 @@ final class DispatcherTest {
     step(Step.Kind.SEEK, 1);
 
     assertThat(names(second, worker.next())).containsExactly("a#2", "a#1");
-    assertThat(worker.settle(second, DONE)).isEqualTo(Verdict.LEASE_LOST);
+    assertThat(worker.settle(second, ACK)).isEqualTo(SettleStatus.LEASE_LOST);
   }
 
   private static NewMessage message(String subject, int expirationSeconds, long delayMillis) {
@@ -584,27 +584,27 @@ final class DispatcherTest {
         delayMillis);
   }
 
-  private static GroupSettings.Builder settings() {
-    return GroupSettings.newBuilder()
+  private static LogGroupSettings.Builder settings() {
+    return LogGroupSettings.newBuilder()
         .addSubjects(">")
-        .setRun(1)
+        .setMaxBatchSize(1)
         .setLeaseMillis(600_000)
         .setMaxAttempts(10)
         .setRetryMinMillis(1)
         .setRetryMaxMillis(1);
   }
 
-  private void create(GroupSettings.Builder settings) {
+  private void create(LogGroupSettings.Builder settings) {
     replace(Group.NO_REVISION, settings);
     // Later messages are surely newer than the leadership.
     leader.moveClock(Duration.ofSeconds(1));
   }
 
-  private void update(GroupSettings.Builder settings) {
+  private void update(LogGroupSettings.Builder settings) {
     replace(1, settings);
   }
 
-  private void replace(long revision, GroupSettings.Builder settings) {
+  private void replace(long revision, LogGroupSettings.Builder settings) {
     Group group = new Group("g", settings.build(), GROUP_ID, GROUP_ID, revision + 1, 1, 0, 0);
     assertThat(
             ask(question ->
@@ -656,7 +656,7 @@ final class DispatcherTest {
     volatile boolean refused;
     volatile String lastFailure = "";
 
-    private final BlockingQueue<Verdict> verdicts = new LinkedBlockingQueue<>();
+    private final BlockingQueue<SettleStatus> verdicts = new LinkedBlockingQueue<>();
     private final BlockingQueue<Idle> idle = new LinkedBlockingQueue<>();
     private final Link link;
     private final AtomicLong unconfirmedBytes = new AtomicLong();
@@ -679,18 +679,18 @@ final class DispatcherTest {
     }
 
     private void receive(DispatchResponse frame) {
-      for (DispatchedRun run : frame.getRunsList()) {
+      for (DispatchedBatch run : frame.getBatchesList()) {
         lastFailure = run.getMessages(0).getLastFailure();
         unconfirmedBytes.addAndGet(run.getSerializedSize());
       }
       frame
-          .getRunsList()
+          .getBatchesList()
           .forEach(
               run ->
                   runs.add(
                       run.getMessagesList().stream().map(DispatchedMessage::getLease).toList()));
       lost.addAll(frame.getLostList());
-      verdicts.addAll(frame.getVerdictsList());
+      verdicts.addAll(frame.getSettleStatusesList());
       if (frame.hasStatus()) {
         idle.add(frame.getStatus().getIdleBecause());
       }
@@ -719,12 +719,12 @@ final class DispatcherTest {
               .build());
     }
 
-    Verdict verdict() {
+    SettleStatus verdict() {
       unanswered--;
       return take(verdicts);
     }
 
-    Verdict settle(Lease lease, Settlement.Action action) {
+    SettleStatus settle(Lease lease, Settlement.Action action) {
       send(lease, action);
       return verdict();
     }
@@ -734,10 +734,10 @@ final class DispatcherTest {
       List<Lease> order = new ArrayList<>();
       while (order.size() < messages) {
         order.add(next());
-        send(order.get(order.size() - 1), DONE);
+        send(order.get(order.size() - 1), ACK);
       }
       while (unanswered > 0) {
-        assertThat(verdict()).isEqualTo(Verdict.SETTLED);
+        assertThat(verdict()).isEqualTo(SettleStatus.SETTLED);
       }
       return order;
     }

@@ -14,7 +14,7 @@ public record WorkEvent(long nanos, int worker, Kind kind, String subject, long 
     SUCCEEDED,
     /** The handler threw. */
     FAILED,
-    /** The broker confirmed the settlement {@code DONE}. */
+    /** The broker confirmed the settlement {@code ACK}. */
     SETTLED,
     /** The worker's process was killed; the lease is empty. */
     KILLED

@@ -118,7 +118,7 @@ public final class WorkerProcess implements AutoCloseable {
     @Override
     public void settled(
         Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {
-      if (refusal == null && settlement.getAction() == Settlement.Action.DONE) {
+      if (refusal == null && settlement.getAction() == Settlement.Action.ACK) {
         write(WorkEvent.Kind.SETTLED, settlement.getLease());
       }
     }

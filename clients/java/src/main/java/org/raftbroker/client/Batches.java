@@ -9,21 +9,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.Batch;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.LeasedMessage;
-import org.raftbroker.proto.Run;
 import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
 /**
- * The runs of a worker, from their arrival to the result of their last settlement. Decides which
+ * The batches of a worker, from their arrival to the result of their last settlement. Decides which
  * message may start and which settlements must be sent. Not thread-safe.
  */
-final class Runs {
+final class Batches {
   private final Map<Long, Held> byToken = new LinkedHashMap<>();
 
-  // The runs that have messages left, and none in progress.
+  // The batches that have messages left, and none in progress.
   private final Deque<Held> waiting = new ArrayDeque<>();
   private final List<Unanswered> unsent = new ArrayList<>();
   private boolean draining;
@@ -51,30 +51,30 @@ final class Runs {
     @Nullable Settlement extension;
     boolean lost;
 
-    Held(Run run) {
-      left = new ArrayDeque<>(run.getMessagesList());
+    Held(Batch batch) {
+      left = new ArrayDeque<>(batch.getMessagesList());
     }
   }
 
-  void add(Run arrived) {
-    Held run = new Held(arrived);
-    byToken.put(arrived.getMessages(0).getLease().getToken(), run);
+  void add(Batch arrived) {
+    Held batch = new Held(arrived);
+    byToken.put(arrived.getMessages(0).getLease().getToken(), batch);
     if (draining) {
-      release(run);
+      release(batch);
     } else {
-      waiting.add(run);
+      waiting.add(batch);
     }
   }
 
-  /** Starts no further message of a run. One more settlement frees its slot at the node. */
+  /** Starts no further message of a batch. One more settlement frees its slot at the node. */
   void lose(long token) {
-    Held run = byToken.get(token);
-    if (run != null) {
-      run.lost = true;
-      if (waiting.remove(run)) {
-        release(run);
+    Held batch = byToken.get(token);
+    if (batch != null) {
+      batch.lost = true;
+      if (waiting.remove(batch)) {
+        release(batch);
       }
-      run.left.clear();
+      batch.left.clear();
     }
   }
 
@@ -95,54 +95,54 @@ final class Runs {
   }
 
   boolean holds(Lease lease) {
-    Held run = byToken.get(lease.getToken());
-    return run != null && !run.lost;
+    Held batch = byToken.get(lease.getToken());
+    return batch != null && !batch.lost;
   }
 
   /** Starts the next message. Requires {@link #hasWaiting}. */
   LeasedMessage start() {
-    Held run = waiting.remove();
-    LeasedMessage message = run.left.remove();
-    run.inProgress = message.getLease();
+    Held batch = waiting.remove();
+    LeasedMessage message = batch.left.remove();
+    batch.inProgress = message.getLease();
     return message;
   }
 
   /** Extends a lease, unless its message is no longer in progress. */
   void extend(Settlement extension) {
-    Held run = byToken.get(extension.getLease().getToken());
-    if (run != null && !run.lost && extension.getLease().equals(run.inProgress)) {
-      run.extension = extension;
+    Held batch = byToken.get(extension.getLease().getToken());
+    if (batch != null && !batch.lost && extension.getLease().equals(batch.inProgress)) {
+      batch.extension = extension;
       unsent.add(new Unanswered(extension));
     }
   }
 
   /** Settles a message that has started. */
   void finish(Settlement settlement) {
-    Held run = Objects.requireNonNull(byToken.get(settlement.getLease().getToken()));
-    run.inProgress = null;
-    run.extension = null;
-    settle(run, settlement);
-    if (run.left.isEmpty()) {
+    Held batch = Objects.requireNonNull(byToken.get(settlement.getLease().getToken()));
+    batch.inProgress = null;
+    batch.extension = null;
+    settle(batch, settlement);
+    if (batch.left.isEmpty()) {
       return;
     }
     if (draining) {
-      release(run);
+      release(batch);
     } else {
-      waiting.addFirst(run);
+      waiting.addFirst(batch);
     }
   }
 
   /** Returns the settlement that a result answers; null if it already has a result. */
   @Nullable Unanswered answer(SettleResult result) {
-    Held run = byToken.get(result.getToken());
-    if (run == null) {
+    Held batch = byToken.get(result.getToken());
+    if (batch == null) {
       return null;
     }
-    for (Iterator<Unanswered> all = run.unanswered.iterator(); all.hasNext(); ) {
+    for (Iterator<Unanswered> all = batch.unanswered.iterator(); all.hasNext(); ) {
       Unanswered next = all.next();
       if (next.settlement.getLease().getId() == result.getId()) {
         all.remove();
-        if (run.unanswered.isEmpty() && run.inProgress == null && run.left.isEmpty()) {
+        if (batch.unanswered.isEmpty() && batch.inProgress == null && batch.left.isEmpty()) {
           byToken.remove(result.getToken());
         }
         return next;
@@ -169,34 +169,34 @@ final class Runs {
   List<Lease> resume() {
     List<Lease> held = new ArrayList<>();
     unsent.clear();
-    for (Held run : byToken.values()) {
-      unsent.addAll(run.unanswered);
-      if (run.lost) {
+    for (Held batch : byToken.values()) {
+      unsent.addAll(batch.unanswered);
+      if (batch.lost) {
         continue;
       }
-      run.unanswered.forEach(next -> held.add(next.settlement.getLease()));
-      if (run.inProgress != null) {
-        held.add(run.inProgress);
+      batch.unanswered.forEach(next -> held.add(next.settlement.getLease()));
+      if (batch.inProgress != null) {
+        held.add(batch.inProgress);
       }
-      run.left.forEach(next -> held.add(next.getLease()));
-      if (run.extension != null) {
-        unsent.add(new Unanswered(run.extension));
+      batch.left.forEach(next -> held.add(next.getLease()));
+      if (batch.extension != null) {
+        unsent.add(new Unanswered(batch.extension));
       }
     }
     return held;
   }
 
-  private void release(Held run) {
-    Lease next = run.left.element().getLease();
-    settle(run, Settlement.newBuilder().setLease(next).setAction(Action.RELEASE).build());
+  private void release(Held batch) {
+    Lease next = batch.left.element().getLease();
+    settle(batch, Settlement.newBuilder().setLease(next).setAction(Action.RELEASE).build());
   }
 
-  private void settle(Held run, Settlement settlement) {
+  private void settle(Held batch, Settlement settlement) {
     Unanswered unanswered = new Unanswered(settlement);
-    run.unanswered.add(unanswered);
+    batch.unanswered.add(unanswered);
     unsent.add(unanswered);
-    if (settlement.getAction() != Action.DONE) {
-      run.left.clear();
+    if (settlement.getAction() != Action.ACK) {
+      batch.left.clear();
     }
   }
 }
