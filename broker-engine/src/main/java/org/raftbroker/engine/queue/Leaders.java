@@ -84,9 +84,8 @@ public record Leaders(
                   BrokerException refusal =
                       failure == null
                           ? BrokerException.of(found.getRefusal())
-                          : BrokerException.of(failure, Reason.NO_QUORUM);
-                  if (refusal.reason() != Reason.NO_QUORUM
-                      || scheduler.nanoTime() - deadlineNanos > 0) {
+                          : BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
+                  if (!refusal.reason().isOutage() || scheduler.nanoTime() - deadlineNanos > 0) {
                     answer.completeExceptionally(refusal);
                     return;
                   }

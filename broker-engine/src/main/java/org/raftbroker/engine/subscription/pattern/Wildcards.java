@@ -184,7 +184,7 @@ public final class Wildcards {
               turns.compareAndSet(shard, turn, turn + 1);
               long sinceNanos = failedNanos == 0 ? scheduler.nanoTime() | 1 : failedNanos;
               return scheduler.nanoTime() - sinceNanos > PATIENCE_NANOS
-                  ? failedFuture(BrokerException.of(failure, Reason.NO_QUORUM))
+                  ? failedFuture(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE))
                   : scheduler.after(RETRY).thenCompose(over -> read(question, sinceNanos));
             });
   }
