@@ -21,6 +21,7 @@ COPY bin/ bin/
 COPY docker/assemble docker/
 COPY LICENSE ./
 # Not built here, but Maven reads the POM of every module.
+COPY testing/simulation/pom.xml testing/simulation/
 COPY testing/system/pom.xml testing/system/
 # Only a build: ./test runs the tests.
 RUN --mount=type=cache,target=/maven \

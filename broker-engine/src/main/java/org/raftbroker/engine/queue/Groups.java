@@ -311,25 +311,25 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return sum.build();
   }
 
-  /** Settles valid settlements, and returns their verdicts in the same order. */
+  /** Settles valid settlements, and returns their statuses in the same order. */
   public CompletableFuture<List<SettleStatus>> settle(Group group, List<Settlement> settlements) {
     Map<Integer, List<Settlement>> byShard =
         settlements.stream().collect(Collectors.groupingBy(this::shardOf));
-    Map<Integer, CompletableFuture<Iterator<SettleStatus>>> verdicts = new HashMap<>();
+    Map<Integer, CompletableFuture<Iterator<SettleStatus>>> statuses = new HashMap<>();
     byShard.forEach(
         (shard, own) ->
-            verdicts.put(
+            statuses.put(
                 shard,
                 leaders
                     .ask(
                         shard,
                         about(group).setSettle(SettleRequest.newBuilder().addAllSettlements(own)))
                     .thenApply(answer -> answer.getSettleStatusesList().iterator())));
-    return CompletableFuture.allOf(verdicts.values().toArray(CompletableFuture[]::new))
+    return CompletableFuture.allOf(statuses.values().toArray(CompletableFuture[]::new))
         .thenApply(
             done ->
                 settlements.stream()
-                    .map(one -> Objects.requireNonNull(verdicts.get(shardOf(one))).join().next())
+                    .map(one -> Objects.requireNonNull(statuses.get(shardOf(one))).join().next())
                     .toList());
   }
 

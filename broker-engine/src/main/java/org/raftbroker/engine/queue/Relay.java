@@ -42,7 +42,7 @@ public final class Relay {
   }
 
   /** What became of a settlement. */
-  public record Result(Lease lease, SettleStatus verdict) {}
+  public record Result(Lease lease, SettleStatus status) {}
 
   private static final Duration TICK = Duration.ofMillis(250);
 

@@ -161,13 +161,13 @@ final class ShardLink {
     hasLeft = frame.getLeft();
     status = frame.hasStatus() ? frame.getStatus() : status;
     List<Relay.Result> results = new ArrayList<>(frame.getSettleStatusesCount());
-    for (SettleStatus verdict : frame.getSettleStatusesList()) {
+    for (SettleStatus result : frame.getSettleStatusesList()) {
       Settlement answered = unanswered.remove();
       unansweredTextBytes -= textBytes(answered);
       if (answered.getAction() != Settlement.Action.EXTEND) {
-        results.add(new Relay.Result(answered.getLease(), verdict));
+        results.add(new Relay.Result(answered.getLease(), result));
         extensions.remove(answered.getLease().getToken());
-      } else if (verdict == SettleStatus.SETTLED) {
+      } else if (result == SettleStatus.SETTLED) {
         extensions.put(answered.getLease().getToken(), new Extension(answered, heardNanos));
       }
     }

@@ -242,7 +242,7 @@ final class ConsumeCalls {
       results.forEach(
           result ->
               first.addResults(
-                  WorkerFormat.result(result.lease(), result.verdict(), observer, "Consume")));
+                  WorkerFormat.result(result.lease(), result.status(), observer, "Consume")));
       Encoded frame = Encoded.of(first.build().toByteArray());
       for (DispatchedBatch batch : batches) {
         if (frame.size() > 0 && frame.size() + batch.getSerializedSize() > MAX_FRAME_BYTES) {

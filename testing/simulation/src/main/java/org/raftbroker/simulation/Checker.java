@@ -1,0 +1,239 @@
+package org.raftbroker.simulation;
+
+import static java.util.Objects.requireNonNull;
+import java.util.ArrayList;
+import org.raftbroker.proto.peer.Attach;
+import com.google.protobuf.ByteString;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.DispatchedMessage;
+import java.util.EnumSet;
+import org.raftbroker.proto.admin.GroupSettings;
+import java.util.HashMap;
+import java.util.HashSet;
+import org.raftbroker.proto.Lease;
+import java.util.List;
+import java.util.Map;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.NewMessage;
+import java.util.Set;
+import org.raftbroker.proto.Settlement;
+import java.util.SortedMap;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.SubjectPattern;
+import java.util.concurrent.TimeUnit;
+import java.util.TreeMap;
+
+/**
+ * Judges what leaders send and what clients see against the promises of docs/groups.md. It learns messages and dead letters from the log, but never reads the engine's cursors.
+ */
+final class Checker {
+  /** As documented; not the engine's constant, which a defect may change. */
+  private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  final Set<KnownDefect> knownDefects = EnumSet.noneOf(KnownDefect.class);
+
+  private final World world;
+  private final Map<String, SortedMap<Long, StoredMessage>> messages = new TreeMap<>();
+  private final Set<ByteString> bodies = new HashSet<>();
+  private final Map<String, Long> purgedIds = new HashMap<>();
+  private final Map<String, GroupSettings> groups = new TreeMap<>();
+  private final Map<Long, String> groupNames = new HashMap<>();
+  private final Map<Job, History> histories = new HashMap<>();
+  private final Map<Long, Grant> grants = new HashMap<>();
+  private final Map<List<Object>, Term> terms = new HashMap<>();
+  private final Map<Object, Holder> holders = new HashMap<>();
+  private long latestMillis;
+
+  /** One message in one group. */
+  private record Job(String group, String subject, long id) {
+    Job(String group, Lease lease) { this(group, lease.getSubject(), lease.getId()); }
+  }
+
+  private static final class History {
+    boolean begun;
+    /** A handler has finished it, or it is a dead letter. */
+    boolean finished;
+    /** A worker was told that it is settled. */
+    boolean confirmed;
+    int confirmedFailures;
+  }
+
+  /** One leadership of a shard, with the tokens that workers have stated to it. */
+  private record Term(long electedNanos, Set<Long> stated) {}
+
+  private record Grant(Term term, long nanos, long untilNanos) {}
+
+  private record Holder(long token, String worker) {}
+
+  Checker(World world) { this.world = world; }
+
+  // -- the cluster
+
+  void elected(int shard, String node) {
+    world.trace(node, "leads shard", shard);
+    terms.put(List.of(shard, node), new Term(world.nanos(), new HashSet<>()));
+  }
+
+  void clockShowed(long millis) { latestMillis = Math.max(latestMillis, millis); }
+
+  void committed(int shard, Changes changes) {
+    world.trace("shard", shard, "commits", changes.logIndex());
+    for (StoredMessage message : changes.messages()) {
+      world.trace("  message", message.subject(), message.id());
+      Violation.unless(bodies.add(body(message)), "a publish is applied twice", message.subject(), message.id());
+      Violation.unless(of(message.subject().name()).put(message.id(), message) == null, "an id is given twice", message.subject(), message.id());
+    }
+    changes.groups().groups().values().forEach(changed -> changed.ifPresent(group -> groupNames.put(group.id(), group.name())));
+    changes.groups().deadLetters().forEach((key, letter) -> {
+      if (letter.isPresent()) {
+        Job job = new Job(requireNonNull(groupNames.get(key.groupId())), key.subject().name(), key.id());
+        world.trace("  dead letter", job);
+        history(job).finished = true;
+        if (!history(job).begun) {
+          tolerate(KnownDefect.UNTRIED_DEAD_LETTER, job);
+        }
+      }
+    });
+  }
+
+  /** Checks a frame at the moment when a leader sends it. */
+  void dispatched(Node leader, Attach attach, DispatchResponse frame) {
+    if (frame.hasRefusal()) {
+      return;
+    }
+    String group = attach.getWorker().getGroup();
+    Term term = requireNonNull(terms.get(List.of(attach.getShard(), leader.id)));
+    attach.getWorker().getHeldList().forEach(lease -> term.stated.add(lease.getToken()));
+    for (DispatchedBatch batch : frame.getBatchesList()) {
+      Lease first = batch.getMessages(0).getLease();
+      world.trace(leader.id, "grants", new Job(group, first), "x", batch.getMessagesCount(), "attempt", first.getAttempt(), "to", attach.getWorker().getName());
+      // A pause may have separated the grant from its frame, but it extends the lease as well.
+      grants.put(first.getToken(), new Grant(term, world.nanos(), world.nanos() + TimeUnit.MILLISECONDS.toNanos(batch.getLeaseMillis())));
+      batch.getMessagesList().forEach(message -> checkGrant(leader, group, message));
+      if (!settings(group).getUnordered()) {
+        of(first.getSubject()).headMap(first.getId()).values().forEach(earlier ->
+            Violation.unless(isFinished(group, earlier), "a message overtakes an earlier one", new Job(group, first), earlier.id()));
+      }
+    }
+  }
+
+  private void checkGrant(Node leader, String group, DispatchedMessage granted) {
+    Job job = new Job(group, granted.getLease());
+    int attempt = granted.getLease().getAttempt();
+    StoredMessage stored = of(job.subject).get(job.id);
+    Violation.unless(stored != null && granted.getMessage().equals(ByteString.copyFrom(stored.frame())), "a worker gets what was not published", job);
+    Violation.unless(!history(job).confirmed, "a settled message returns", job);
+    Violation.unless(attempt > history(job).confirmedFailures, "a failed attempt is forgotten", job, attempt);
+    Violation.unless(attempt <= settings(group).getMaxAttempts(), "a message has too many attempts", job, attempt);
+    Violation.unless(MessageFrame.deliverAtMillis(requireNonNull(stored).frame()) <= leader.millis(), "a delayed message is early", job);
+  }
+
+  // -- clients
+
+  void created(String group, GroupSettings settings) { groups.put(group, settings); }
+
+  void published(NewMessage message, long id) {
+    StoredMessage stored = of(message.subject().name()).get(id);
+    Violation.unless(stored != null && body(stored).equals(message.body()), "an acknowledged publish is lost", message.subject(), id);
+  }
+
+  /** Records that messages may be missing from now on. */
+  void purging(String subject, long upToId) { purgedIds.merge(subject, upToId, Math::max); }
+
+  /** Records that a worker has received a lease, and relies on it until {@link #lettingGo}. */
+  void holding(String group, String worker, Lease lease) {
+    Grant own = grant(lease.getToken());
+    if (own.untilNanos <= world.nanos()) {
+      return;
+    }
+    Holder other = holders.put(exclusive(group, lease), new Holder(lease.getToken(), worker));
+    if (other == null || other.token == lease.getToken() || grant(other.token).untilNanos <= world.nanos()) {
+      return;
+    }
+    boolean isLater = own.term.electedNanos > grant(other.token).term.electedNanos;
+    Grant later = isLater ? own : grant(other.token);
+    long earlierToken = isLater ? other.token : lease.getToken();
+    boolean wasUnheard = later.term != grant(earlierToken).term && later.nanos - later.term.electedNanos >= GRACE_NANOS && !later.term.stated.contains(earlierToken);
+    Violation.unless(wasUnheard, "two workers hold the same", new Job(group, lease), worker, other.worker);
+    tolerate(KnownDefect.ELECTION_ENDS_A_LEASE, new Job(group, lease));
+  }
+
+  void lettingGo(String group, String worker, Lease lease) {
+    holders.remove(exclusive(group, lease), new Holder(lease.getToken(), worker));
+  }
+
+  /** Returns what only one worker may hold. */
+  private Object exclusive(String group, Lease lease) {
+    return settings(group).getUnordered() ? new Job(group, lease) : List.of(group, lease.getSubject());
+  }
+
+  void beginning(String group, Lease lease) { history(new Job(group, lease)).begun = true; }
+
+  void settling(String group, Settlement settlement) {
+    history(new Job(group, settlement.getLease())).finished |= settlement.getAction() == Settlement.Action.ACK;
+  }
+
+  void confirmed(String group, Settlement settlement) {
+    History history = history(new Job(group, settlement.getLease()));
+    switch (settlement.getAction()) {
+      case ACK, DEAD_LETTER -> history.confirmed = true;
+      case RETRY -> history.confirmedFailures = Math.max(history.confirmedFailures, settlement.getLease().getAttempt());
+      default -> {}
+    }
+  }
+
+  /** Checks a message that follows {@code previousId} in a subscription. */
+  void received(StoredMessage message, long previousId) {
+    SortedMap<Long, StoredMessage> all = of(message.subject().name());
+    StoredMessage stored = all.get(message.id());
+    Violation.unless(stored != null && body(stored).equals(body(message)), "a subscriber gets what was not published", message.subject(), message.id());
+    Violation.unless(message.id() > previousId, "a subscription goes back", message.subject(), message.id());
+    all.subMap(previousId + 1, message.id()).values().forEach(missed -> Violation.unless(mayBeRemoved(missed), "a subscription has a gap", missed.subject(), missed.id()));
+  }
+
+  // -- progress
+
+  /** Returns the subjects that have messages. */
+  List<String> subjects() { return List.copyOf(messages.keySet()); }
+
+  long head(String subject) { return of(subject).isEmpty() ? 0 : of(subject).lastKey(); }
+
+  /** Returns whether a subject has a message after this id that cannot have been removed. */
+  boolean hasMessageAfter(String subject, long id) {
+    return !of(subject).tailMap(id + 1).values().stream().allMatch(this::mayBeRemoved);
+  }
+
+  /** Returns the messages that a group has not finished. */
+  List<String> unfinished() {
+    List<String> unfinished = new ArrayList<>();
+    groups.forEach((group, settings) -> messages.values().stream().flatMap(byId -> byId.values().stream())
+        .filter(message -> SubjectPattern.of(settings.getSubjects(0)).matches(message.subject()) && !isFinished(group, message))
+        .forEach(message -> unfinished.add(group + " " + message.subject() + "#" + message.id())));
+    return unfinished;
+  }
+
+  void tolerate(KnownDefect defect, Object where) {
+    world.trace("KNOWN DEFECT", defect, where);
+    knownDefects.add(defect);
+  }
+
+  private boolean isFinished(String group, StoredMessage message) {
+    return history(new Job(group, message.subject().name(), message.id())).finished || mayBeRemoved(message);
+  }
+
+  private boolean mayBeRemoved(StoredMessage message) {
+    return message.isExpiredAt(latestMillis) || message.id() <= purgedIds.getOrDefault(message.subject().name(), 0L);
+  }
+
+  private SortedMap<Long, StoredMessage> of(String subject) { return messages.computeIfAbsent(subject, absent -> new TreeMap<>()); }
+
+  private History history(Job job) { return histories.computeIfAbsent(job, absent -> new History()); }
+
+  private Grant grant(long token) { return requireNonNull(grants.get(token)); }
+
+  private GroupSettings settings(String group) { return requireNonNull(groups.get(group)); }
+
+  private static ByteString body(StoredMessage message) { return MessageFrame.decode(message.frame()).getBody(); }
+}

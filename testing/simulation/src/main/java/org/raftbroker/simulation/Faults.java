@@ -1,0 +1,101 @@
+package org.raftbroker.simulation;
+
+import static java.time.Duration.ofSeconds;
+import java.util.ArrayList;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** What goes wrong. Each simulation uses a random half of the kinds, so that no kind hides another (Groce et al., Swarm Testing, 2012). */
+final class Faults {
+  /** Every fault ends within this time. */
+  static final Duration LONGEST = ofSeconds(9);
+
+  private final Cluster cluster;
+  private final Clients clients;
+  private final World world;
+  private final List<Runnable> kinds = new ArrayList<>();
+
+  Faults(Cluster cluster, Clients clients) {
+    this.cluster = cluster;
+    this.clients = clients;
+    this.world = cluster.world;
+    Stream.<Runnable>of(this::crash, this::pause, this::isolate, this::cutOneWay, this::cutClient, this::reset, this::stall, this::transferLeadership, this::setClock,
+        clients::replaceWorker, clients::purge, clients::reserveIds, clients::pauseGroup).filter(kind -> world.chance(0.5)).forEach(kinds::add);
+  }
+
+  void injectOne() {
+    if (!kinds.isEmpty()) {
+      world.anyOf(kinds).run();
+    }
+  }
+
+  private Duration aWhile() { return world.between(50, world.chance(0.5) ? 2_000 : LONGEST.toMillis()); }
+
+  private void crash() {
+    Node node = world.anyOf(cluster.nodes);
+    if (node.process().isAlive()) {
+      world.trace(node.id, "crashes");
+      cluster.network.kill(node.process());
+      world.after(aWhile(), () -> {
+        world.trace(node.id, "starts");
+        node.start();
+      });
+    }
+  }
+
+  private void pause() {
+    Node node = world.anyOf(cluster.nodes);
+    Duration duration = aWhile();
+    world.trace(node.id, "stands still for", duration);
+    node.process().pause(duration);
+  }
+
+  /** Separates a node from the other nodes, but not from its clients. */
+  private void isolate() {
+    String host = world.anyOf(Node.IDS);
+    Duration duration = aWhile();
+    for (String other : Node.IDS) {
+      cut(host, other, duration);
+      cut(other, host, duration);
+    }
+  }
+
+  private void cutOneWay() { cut(world.anyOf(Node.IDS), world.anyOf(Node.IDS), aWhile()); }
+
+  private void cutClient() {
+    String client = world.anyOf(clients.hosts());
+    boolean outward = world.chance(0.5);
+    Duration duration = aWhile();
+    Node.IDS.forEach(node -> cut(outward ? client : node, outward ? node : client, duration));
+  }
+
+  private void cut(String from, String to, Duration duration) {
+    if (!from.equals(to)) {
+      world.trace("cut", from, "->", to, "for", duration);
+      cluster.network.cut(from, to, duration);
+    }
+  }
+
+  private void reset() {
+    String host = world.anyOf(world.chance(0.5) ? Node.IDS : clients.hosts());
+    world.trace("reset", host);
+    cluster.network.reset(host);
+  }
+
+  private void stall() {
+    Duration duration = aWhile();
+    world.trace("commits stall for", duration);
+    world.anyOf(cluster.logs).stall(duration);
+  }
+
+  private void transferLeadership() { world.anyOf(cluster.logs).transferLeadership(); }
+
+  private void setClock() {
+    Node node = world.anyOf(cluster.nodes);
+    Duration skew = world.between(-20_000, 20_000);
+    world.trace(node.id, "clock is off by", skew);
+    node.setClock(skew);
+    world.after(aWhile(), () -> node.setClock(Duration.ZERO));
+  }
+}

@@ -1,0 +1,34 @@
+package org.raftbroker.simulation;
+
+import java.util.Comparator;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import java.io.UncheckedIOException;
+
+/** A directory for the stores of one simulation. In memory if possible, because a new store waits for several fsyncs. */
+final class ScratchDirectory implements AutoCloseable {
+  private static final Path MEMORY = Path.of("/dev/shm");
+
+  final Path path;
+
+  ScratchDirectory() {
+    try {
+      path = Files.isWritable(MEMORY) ? Files.createTempDirectory(MEMORY, "raftbroker-simulation") : Files.createTempDirectory("raftbroker-simulation");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  public void close() {
+    try (Stream<Path> files = Files.walk(path)) {
+      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+        Files.delete(file);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

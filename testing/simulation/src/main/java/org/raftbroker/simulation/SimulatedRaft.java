@@ -1,0 +1,276 @@
+package org.raftbroker.simulation;
+
+import static java.util.Objects.requireNonNull;
+import static java.time.Duration.ofMillis;
+import static java.util.concurrent.CompletableFuture.failedFuture;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+import org.raftbroker.raft.apply.Applied;
+import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.ApplyListener;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import org.raftbroker.message.BrokerException;
+import java.util.concurrent.CompletableFuture;
+import java.time.Duration;
+import org.raftbroker.raft.command.Entry;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.storage.Outcome;
+import java.util.Queue;
+import org.raftbroker.raft.ReplicaStatus;
+import org.raftbroker.raft.ReplicatedLog;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.time.Scheduler;
+import java.util.Set;
+import java.util.SortedMap;
+import org.raftbroker.raft.Standing;
+import org.raftbroker.raft.command.Submission;
+import java.util.concurrent.TimeUnit;
+import java.util.TreeMap;
+
+/**
+ * The log of one shard, with the promises of Raft but not its protocol: one leader in a term, commits only with a majority, and a new leader has all committed entries. A replaced leader does not know it at first, and some of its entries are committed without its knowledge.
+ */
+final class SimulatedRaft {
+  private static final Duration HEARTBEAT = ofMillis(250);
+  private static final long ELECTION_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  private final World world;
+  private final Network network;
+  private final Checker checker;
+  private final int shard;
+  private final List<Replica> replicas = new ArrayList<>();
+  private final List<Entry> committed = new ArrayList<>();
+  private final List<List<Outcome>> outcomes = new ArrayList<>();
+  private @Nullable Replica elected;
+  private long lastTerm;
+  private long stalledUntilNanos;
+
+  private record Proposal(long timeMillis, List<Submission> submissions, CompletableFuture<List<Outcome>> outcomes) {}
+
+  SimulatedRaft(World world, Network network, Checker checker, int shard) {
+    this.world = world;
+    this.network = network;
+    this.checker = checker;
+    this.shard = shard;
+  }
+
+  /** Commits nothing for a while, as a slow disk does. */
+  void stall(Duration duration) {
+    stalledUntilNanos = Math.max(stalledUntilNanos, world.nanos() + duration.toNanos());
+  }
+
+  /** Hands the leadership to another replica at once, if the leader reaches it. */
+  void transferLeadership() {
+    Replica next = world.anyOf(replicas);
+    if (elected != null && elected.leads && elected.reaches(next)) {
+      next.win(elected);
+    }
+  }
+
+  /** One node's copy of the log. Its term and its store outlive a crash. */
+  final class Replica implements ReplicatedLog, ReplicatedShard.Replica {
+    final RocksShardStore store;
+
+    private final Node node;
+    private final Queue<Proposal> uncommitted = new ArrayDeque<>();
+    private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
+    private Scheduler thread;
+    private ApplyListener listener = ApplyListener.all();
+    private long term;
+    private boolean leads;
+    private @Nullable String leaderId;
+    // When it last heard a leader; as the leader, a majority.
+    private long heardNanos;
+    private long leaderlessSinceNanos;
+
+    Replica(Node node, RocksShardStore store) {
+      this.node = node;
+      this.store = store;
+      this.thread = node.process().main;
+      replicas.add(this);
+    }
+
+    void start(ApplyListener applied) {
+      thread = node.process().main.fork("raft", 1);
+      listener = applied;
+      leads = false;
+      forgetLeader();
+      heardNanos = world.nanos();
+      awaited.clear();
+      uncommitted.clear();
+      thread.every(world.between(0, 250), HEARTBEAT, this::tick);
+    }
+
+    private void tick() {
+      long silentNanos = world.nanos() - heardNanos;
+      if (leads && hasMajority()) {
+        heardNanos = world.nanos();
+        commit();
+        sendHeartbeats();
+      } else if (leads && silentNanos > 2 * ELECTION_NANOS) {
+        follow(term);
+      } else if (!leads && silentNanos > ELECTION_NANOS && world.chance(0.5)) {
+        forgetLeader();
+        replicas.stream().filter(voter -> reaches(voter) && !voter.leads && world.nanos() - voter.heardNanos > ELECTION_NANOS).findFirst().ifPresent(this::win);
+      }
+    }
+
+    private boolean reaches(Replica other) {
+      return other != this && node.process().isRunning() && other.node.process().isRunning()
+          && network.isOpen(node.id, other.node.id) && network.isOpen(other.node.id, node.id);
+    }
+
+    private boolean hasMajority() {
+      return this == elected && replicas.stream().anyMatch(this::reaches);
+    }
+
+    private void win(Replica voter) {
+      while (elected != null && !elected.uncommitted.isEmpty() && world.chance(0.6)) {
+        Proposal survivor = elected.uncommitted.remove();
+        elected.add(survivor);
+        elected.thread.schedule(world.between(1, 2_000), () -> survivor.outcomes.completeExceptionally(notLeading()));
+      }
+      voter.follow(++lastTerm);
+      voter.heardNanos = world.nanos();
+      follow(lastTerm);
+      elected = this;
+      heardNanos = world.nanos();
+      checker.elected(shard, node.id);
+      long wonTerm = term;
+      thread.execute(() -> {
+        if (term == wonTerm) {
+          applyUpTo(committed.size());
+          leads = true;
+          leaderId = node.id;
+          sendHeartbeats();
+        }
+      });
+    }
+
+    private void follow(long newTerm) {
+      term = newTerm;
+      leads = false;
+      forgetLeader();
+      uncommitted.forEach(lost -> thread.execute(() -> lost.outcomes.completeExceptionally(notLeading())));
+      uncommitted.clear();
+    }
+
+    private void forgetLeader() {
+      leaderlessSinceNanos = leaderId == null && term > 0 ? leaderlessSinceNanos : world.nanos();
+      leaderId = null;
+    }
+
+    private void sendHeartbeats() {
+      long sentTerm = term;
+      int index = committed.size();
+      for (Replica other : replicas) {
+        if (other != this && network.isOpen(node.id, other.node.id)) {
+          other.thread.schedule(world.between(0.1, 3), () -> other.hear(node.id, sentTerm, index));
+        }
+      }
+    }
+
+    private void hear(String leader, long leaderTerm, int committedIndex) {
+      if (leaderTerm > term) {
+        follow(leaderTerm);
+      }
+      if (leaderTerm == term) {
+        leaderId = leader;
+        heardNanos = world.nanos();
+        applyUpTo(committedIndex);
+      }
+    }
+
+    @Override
+    public CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
+      if (!leads) {
+        return failedFuture(notLeading());
+      }
+      var proposal = new Proposal(node.millis(), submissions, new CompletableFuture<>());
+      uncommitted.add(proposal);
+      thread.schedule(world.between(0.5, world.chance(0.02) ? 100 : 5), this::commit);
+      return proposal.outcomes;
+    }
+
+    private void commit() {
+      if (uncommitted.isEmpty() || !hasMajority() || world.nanos() < stalledUntilNanos) {
+        return; // a later tick tries again
+      }
+      for (int due = uncommitted.size(); due > 0; due--) {
+        Proposal proposal = uncommitted.remove();
+        add(proposal);
+        applyUpTo(committed.size());
+        proposal.outcomes.complete(outcomes.get(committed.size() - 1));
+      }
+      sendHeartbeats();
+    }
+
+    private void add(Proposal proposal) {
+      committed.add(new Entry(term, committed.size() + 1, proposal.timeMillis, proposal.submissions));
+    }
+
+    private void applyUpTo(int index) {
+      for (int done = Math.max(0, (int) store.appliedIndex()); done < index; done++) {
+        Applied applied = Applier.apply(store.view(), committed.get(done));
+        store.write(applied.changes());
+        if (done == outcomes.size()) {
+          outcomes.add(applied.outcomes());
+          checker.committed(shard, applied.changes());
+        }
+        Violation.unless(outcomes.get(done).equals(applied.outcomes()), "replicas differ", node.id, done + 1);
+        listener.onApplied(shard, applied.changes().messages());
+      }
+      while (!awaited.isEmpty() && awaited.firstKey() <= index) {
+        requireNonNull(awaited.remove(awaited.firstKey())).complete(null);
+      }
+    }
+
+    private IllegalStateException notLeading() { return new IllegalStateException(node.id + " does not lead"); }
+
+    @Override
+    public boolean leads() { return leads; }
+
+    @Override
+    public @Nullable String leaderId() { return leaderId; }
+
+    @Override
+    public long leaderlessMillis() {
+      return leaderId == null ? TimeUnit.NANOSECONDS.toMillis(world.nanos() - leaderlessSinceNanos) : 0;
+    }
+
+    @Override
+    public Standing standing() {
+      return new Standing(term, leads, store.appliedIndex(), Set.copyOf(Node.IDS), Set.of());
+    }
+
+    @Override
+    public CompletableFuture<Void> applied(long index) {
+      return index <= store.appliedIndex() ? completedFuture(null) : awaited.computeIfAbsent(index, absent -> new CompletableFuture<>());
+    }
+
+    @Override
+    public @Nullable String problem() { return null; }
+
+    @Override
+    public boolean serves() { return true; }
+
+    @Override
+    public ReplicaStatus status() { return ReplicaStatus.absent(shard, leaderId); }
+
+    @Override
+    public @Nullable String impairment() { return null; }
+
+    @Override
+    public @Nullable BrokerException diskFull() { return null; }
+
+    @Override
+    public boolean isNearlyFull() { return false; }
+
+    @Override
+    public CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
+      throw new UnsupportedOperationException("only faults move the leadership");
+    }
+  }
+}

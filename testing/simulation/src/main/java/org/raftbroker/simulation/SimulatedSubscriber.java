@@ -1,0 +1,119 @@
+package org.raftbroker.simulation;
+
+import static java.time.Duration.ofMillis;
+import org.raftbroker.message.BrokerException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+
+/** Reads one subject or a pattern from the earliest message on, slowly at times, and resumes at another node when its stream ends. */
+final class SimulatedSubscriber {
+  final SimulatedProcess process;
+
+  private final Cluster cluster;
+  private final SubjectPattern wanted;
+  private final boolean isPattern;
+  private final Map<String, Long> lastIds = new HashMap<>();
+  private Start start = new Start.Earliest();
+
+  SimulatedSubscriber(Cluster cluster, String host, String subjects) {
+    this.cluster = cluster;
+    this.process = new SimulatedProcess(cluster.world, host);
+    this.wanted = SubjectPattern.of(subjects);
+    this.isPattern = subjects.contains(">");
+  }
+
+  void connect() { new Call(cluster.anyEngine()).open(start); }
+
+  /** Returns the subjects of which it lacks messages. */
+  List<String> behind() {
+    return cluster.checker.subjects().stream()
+        .filter(subject -> wanted.matches(new Subject(subject)) && cluster.checker.hasMessageAfter(subject, lastIds.getOrDefault(subject, 0L))).toList();
+  }
+
+  private void receive(StoredMessage message) {
+    cluster.world.trace(process.host, "receives", message.subject(), message.id());
+    cluster.checker.received(message, lastIds.getOrDefault(message.subject().name(), 0L));
+    lastIds.put(message.subject().name(), message.id());
+    start = isPattern ? new Start.FromPosition(MessageFrame.decode(message.frame()).getPosition()) : new Start.FromId(message.id() + 1);
+  }
+
+  /** One {@code Subscribe} call, with the node's end of it. */
+  private final class Call implements Outbound {
+    private final Engine engine;
+    private final Network.Connection connection;
+    private Runnable onReady = () -> {};
+    private boolean ready = true;
+
+    Call(Engine engine) {
+      this.engine = engine;
+      this.connection = cluster.network.new Connection(process, engine.process, () -> process.main.schedule(ofMillis(300), SimulatedSubscriber.this::connect));
+    }
+
+    void open(Start from) {
+      connection.toServer(() -> {
+        CompletableFuture<Runnable> cancel = isPattern
+            ? engine.patterns.subscribe(wanted, from, false, this).thenApply(each -> begin(each::onReady, each::cancel))
+            : engine.delivery.subscribe(new Subject(wanted.toString()), from, false, this).thenApply(each -> begin(each::onReady, each::cancel));
+        connection.onEndAtServer(() -> {
+          var unused = cancel.thenAccept(Runnable::run);
+        });
+        var unused = cancel.whenComplete((begun, failure) -> {
+          if (failure != null) {
+            connection.close();
+          }
+        });
+      });
+    }
+
+    private Runnable begin(Runnable resume, Runnable cancel) {
+      onReady = resume;
+      executor().execute(resume);
+      return cancel;
+    }
+
+    @Override
+    public void send(StoredMessage message) {
+      connection.toClient(() -> receive(message));
+      if (cluster.world.chance(0.05)) {
+        ready = false;
+        engine.process.main.schedule(cluster.world.between(1, 500), () -> {
+          ready = true;
+          onReady.run();
+        });
+      }
+    }
+
+    @Override
+    public Executor executor() { return engine.process.main; }
+
+    @Override
+    public String client() { return process.host; }
+
+    @Override
+    public boolean isReady() { return ready; }
+
+    @Override
+    public boolean hasRoomFor(StoredMessage message) { return true; }
+
+    @Override
+    public void sendBroadcast(byte[] frame) {}
+
+    @Override
+    public void sendProgress(long headId) {}
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public void end(BrokerException reason) { connection.toClient(connection::close); }
+  }
+}

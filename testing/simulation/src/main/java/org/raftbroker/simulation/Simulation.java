@@ -1,0 +1,123 @@
+package org.raftbroker.simulation;
+
+import static java.util.Objects.requireNonNull;
+import static java.time.Duration.ofSeconds;
+import static java.time.Duration.ofMillis;
+import java.util.function.Consumer;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import java.util.Set;
+import java.util.SortedMap;
+
+/** One seed: a cluster starts, works under faults, recovers, finishes its work and becomes idle. */
+final class Simulation {
+  private static final Duration FAULTS = ofSeconds(20);
+
+  /** After the last fault: an extended lease, a wrong clock, and all attempts of some poison. */
+  private static final Duration PROGRESS = ofSeconds(90);
+
+  /** A leader keeps a group without workers for a minute. */
+  private static final Duration IDLE = ofSeconds(70);
+
+  /** For two groups, at a leader of two shards: 64 wait for a time, and three times as many for a worker. */
+  private static final int MAX_SUBJECTS = 2 * 4 * 64;
+
+  /**
+   * The result of a seed.
+   *
+   * @param failure null if every promise held, except for the known defects
+   */
+  record Result(long seed, String digest, Set<KnownDefect> knownDefects, @Nullable Throwable failure) {}
+
+  private final World world;
+  private final Cluster cluster;
+  private final Clients clients;
+
+  private Simulation(Cluster cluster) {
+    this.world = cluster.world;
+    this.cluster = cluster;
+    this.clients = new Clients(cluster);
+  }
+
+  /** Runs a seed on the calling thread, and passes on each line of its trace. */
+  static Result run(long seed, Consumer<String> trace) {
+    World world = new World(seed, trace);
+    try (ScratchDirectory directory = new ScratchDirectory(); Cluster cluster = new Cluster(world, directory.path)) {
+      Throwable failure = null;
+      try {
+        new Simulation(cluster).run();
+      } catch (Violation | RuntimeException e) {
+        failure = e;
+      }
+      return new Result(seed, world.digest(), cluster.checker.knownDefects, failure);
+    }
+  }
+
+  private void run() {
+    cluster.nodes.forEach(Node::start);
+    world.run(ofSeconds(5));
+    clients.createGroups();
+    world.run(ofSeconds(6));
+    SortedMap<String, Integer> idle = memory();
+
+    workUnderFaults();
+    awaitProgress();
+
+    clients.stop();
+    world.run(IDLE);
+    checkNothingIsLeft(idle);
+  }
+
+  private void workUnderFaults() {
+    Faults faults = new Faults(cluster, clients);
+    clients.start();
+    for (long endNanos = world.nanos() + FAULTS.toNanos(); world.nanos() < endNanos; ) {
+      world.run(world.between(0, 3_000));
+      checkBounds();
+      faults.injectOne();
+    }
+    clients.endFaults();
+    // The longest fault, the requests that it has delayed, and an election.
+    world.run(Faults.LONGEST.plusSeconds(10));
+    world.trace("faults are over");
+  }
+
+  private void awaitProgress() {
+    clients.repair();
+    if (!world.runUntil(PROGRESS, () -> clients.unfinished().isEmpty())) {
+      throw new Violation("work is not finished after the faults", clients.unfinished());
+    }
+    if (world.chance(0.02)) {
+      clients.purgeDelayedMessage();
+      if (!world.runUntil(ofSeconds(10), () -> clients.unfinished().isEmpty())) {
+        cluster.checker.tolerate(KnownDefect.REMOVED_MESSAGE_BLOCKS, clients.unfinished());
+      }
+    }
+  }
+
+  private void checkBounds() {
+    for (Node node : cluster.nodes) {
+      SortedMap<String, Integer> objects = Heap.count(node.engine().parts());
+      int subjects = objects.getOrDefault("OrderedLane", 0) + objects.getOrDefault("UnorderedLane", 0);
+      Violation.unless(subjects <= MAX_SUBJECTS, "too many subjects are in memory", node.id, subjects);
+    }
+  }
+
+  private void checkNothingIsLeft(SortedMap<String, Integer> idle) {
+    memory().forEach((what, count) -> Violation.unless(count <= idle.getOrDefault(what, 0), "memory is not freed", what, count, "before the work", idle.get(what)));
+  }
+
+  /** Counts the objects and the timers of all nodes. Takes the least of a few moments, because idle nodes work, too. */
+  private SortedMap<String, Integer> memory() {
+    SortedMap<String, Integer> least = null;
+    for (int moment = 0; moment < 3; moment++) {
+      world.run(ofMillis(130));
+      SortedMap<String, Integer> now = Heap.count(cluster.nodes.stream().map(node -> node.engine().parts()).toList());
+      now.put("timers", cluster.nodes.stream().mapToInt(node -> node.process().tasks()).sum());
+      SortedMap<String, Integer> before = least;
+      now.replaceAll((what, count) -> before == null ? count : Math.min(count, before.getOrDefault(what, 0)));
+      least = now;
+    }
+    return requireNonNull(least);
+  }
+}

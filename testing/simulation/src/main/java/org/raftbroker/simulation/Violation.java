@@ -1,0 +1,16 @@
+package org.raftbroker.simulation;
+
+import java.util.Arrays;
+
+/** A broken promise. An error, so that the engine's own handlers do not catch it. */
+final class Violation extends AssertionError {
+  private static final long serialVersionUID = 1;
+
+  Violation(String promise, Object... details) { super(promise + ": " + Arrays.toString(details)); }
+
+  static void unless(boolean holds, String promise, Object... details) {
+    if (!holds) {
+      throw new Violation(promise, details);
+    }
+  }
+}

@@ -1,0 +1,106 @@
+package org.raftbroker.simulation;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.time.Duration.ofMillis;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+
+/** The time, the randomness and the trace of one simulation. Runs events in the order of their times. */
+final class World {
+  /** The same in every run, because times reach the trace. */
+  private static final long START_MILLIS = 1_800_000_000_000L;
+
+  final Random random;
+
+  private final Consumer<String> trace;
+  private final MessageDigest digest;
+  private final Queue<Event> events = new PriorityQueue<>();
+  private long nanos;
+  private long sequence;
+
+  private record Event(long nanos, long sequence, Runnable task) implements Comparable<Event> {
+    @Override
+    public int compareTo(Event other) {
+      return nanos == other.nanos ? Long.compare(sequence, other.sequence) : Long.compare(nanos, other.nanos);
+    }
+  }
+
+  World(long seed, Consumer<String> trace) {
+    // The first numbers of a Random are similar for neighbouring seeds.
+    this.random = new Random(new java.util.SplittableRandom(seed).nextLong());
+    this.trace = trace;
+    try {
+      this.digest = MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every Java has SHA-256", e);
+    }
+  }
+
+  /** Returns the nanoseconds since the start. */
+  long nanos() { return nanos; }
+
+  /** Returns the true time, in milliseconds since the Unix epoch. */
+  long millis() { return START_MILLIS + TimeUnit.NANOSECONDS.toMillis(nanos); }
+
+  /** Runs a task at a time that is not past. Tasks of the same time run in call order. */
+  void at(long dueNanos, Runnable task) {
+    events.add(new Event(dueNanos, sequence++, task));
+  }
+
+  void after(Duration delay, Runnable task) { at(nanos + delay.toNanos(), task); }
+
+  /** Runs the events of this much time. */
+  void run(Duration duration) {
+    long endNanos = nanos + duration.toNanos();
+    while (!events.isEmpty() && events.element().nanos <= endNanos) {
+      Event next = events.remove();
+      nanos = next.nanos;
+      next.task.run();
+    }
+    nanos = endNanos;
+  }
+
+  /** Runs events until a condition holds, and returns false if it does not within the bound. */
+  boolean runUntil(Duration bound, BooleanSupplier condition) {
+    long endNanos = nanos + bound.toNanos();
+    while (!condition.getAsBoolean()) {
+      if (nanos >= endNanos) {
+        return false;
+      }
+      run(ofMillis(250));
+    }
+    return true;
+  }
+
+  boolean chance(double probability) { return random.nextDouble() < probability; }
+
+  /** Returns a random duration between two numbers of milliseconds. */
+  Duration between(double minMillis, double maxMillis) {
+    return Duration.ofNanos((long) (1e6 * (minMillis + random.nextDouble() * (maxMillis - minMillis))));
+  }
+
+  <T> T anyOf(List<T> choices) { return choices.get(random.nextInt(choices.size())); }
+
+  /** Adds a line to the trace. The text of each word must follow from the seed alone. */
+  void trace(Object... words) {
+    StringBuilder line = new StringBuilder().append(nanos / 1_000 / 1e3);
+    for (Object word : words) {
+      line.append(' ').append(word);
+    }
+    String text = line.toString();
+    digest.update(text.getBytes(UTF_8));
+    trace.accept(text);
+  }
+
+  /** Ends the trace, and returns its SHA-256. */
+  String digest() { return HexFormat.of().formatHex(digest.digest()); }
+}
