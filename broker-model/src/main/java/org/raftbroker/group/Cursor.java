@@ -122,7 +122,7 @@ public final class Cursor {
     boolean allowed =
         switch (step.kind()) {
           case ACK, RETRY, RELEASE, DEAD_LETTER -> isHeld;
-          case SKIP -> isNext && step.until() >= id;
+          case SKIP -> isNext && step.toId() >= id;
           case SEEK -> id >= 1;
           case DROP, RESEND -> id == stoppedId && isStopped();
         };
@@ -137,9 +137,9 @@ public final class Cursor {
     long id = step.id();
     switch (step.kind()) {
       case ACK -> settle(id, id, forgiven);
-      case SKIP -> settle(id, step.until(), forgiven);
-      case RETRY -> reopen(id, step.attempt(), step.until(), forgiven);
-      case RELEASE -> reopen(id, failures, step.until(), kept -> {});
+      case SKIP -> settle(id, step.toId(), forgiven);
+      case RETRY -> reopen(id, step.attempt(), step.dueMillis(), forgiven);
+      case RELEASE -> reopen(id, failures, step.dueMillis(), kept -> {});
       case DEAD_LETTER -> {
         settle(id, id, forgiven);
         stoppedId = group.settings().getStopOnDeadLetter() ? id : 0;

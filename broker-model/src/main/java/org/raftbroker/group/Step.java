@@ -9,9 +9,10 @@ import org.raftbroker.proto.log.LogDeadLetter;
  * One change of a group in one subject.
  *
  * @param attempt the attempt that ends; the step is refused if the message is at another one
- * @param until for {@code RETRY} and {@code RELEASE}, the time of the next attempt, in milliseconds
- *     since the Unix epoch; for {@code SKIP}, the last id; for {@code RESEND}, the bytes of the
- *     dead letter
+ * @param toId for {@code SKIP}, the last id
+ * @param dueMillis for {@code RETRY} and {@code RELEASE}, the time of the next attempt, since the
+ *     Unix epoch
+ * @param resentBytes for {@code RESEND}, the size of the dead letter
  * @param reason for {@code RETRY}, what went wrong
  * @param deadLetter for {@code DEAD_LETTER}, with the content, because the message may have left
  *     the store
@@ -21,7 +22,9 @@ public record Step(
     Subject subject,
     long id,
     int attempt,
-    long until,
+    long toId,
+    long dueMillis,
+    int resentBytes,
     String reason,
     @Nullable LogDeadLetter deadLetter) {
   /** What a step does. */
@@ -44,15 +47,15 @@ public record Step(
   }
 
   public static Step ack(Subject subject, long id, int attempt) {
-    return new Step(Kind.ACK, subject, id, attempt, 0, "", null);
+    return new Step(Kind.ACK, subject, id, attempt, 0, 0, 0, "", null);
   }
 
   public static Step retry(Subject subject, long id, int attempt, long atMillis, String reason) {
-    return new Step(Kind.RETRY, subject, id, attempt, atMillis, reason, null);
+    return new Step(Kind.RETRY, subject, id, attempt, 0, atMillis, 0, reason, null);
   }
 
   public static Step release(Subject subject, long id, int attempt, long atMillis) {
-    return new Step(Kind.RELEASE, subject, id, attempt, atMillis, "", null);
+    return new Step(Kind.RELEASE, subject, id, attempt, 0, atMillis, 0, "", null);
   }
 
   public static Step deadLetter(LogDeadLetter letter) {
@@ -62,22 +65,24 @@ public record Step(
         letter.getId(),
         letter.getAttempts(),
         0,
+        0,
+        0,
         "",
         letter);
   }
 
   public static Step skip(Subject subject, long fromId, long toId) {
-    return new Step(Kind.SKIP, subject, fromId, 0, toId, "", null);
+    return new Step(Kind.SKIP, subject, fromId, 0, toId, 0, 0, "", null);
   }
 
   /** Returns a step of an administrator: {@code SEEK}, {@code DROP} or {@code RESEND}. */
   public static Step of(Kind kind, Subject subject, long id) {
-    return new Step(kind, subject, id, 0, 0, "", null);
+    return new Step(kind, subject, id, 0, 0, 0, 0, "", null);
   }
 
   /** Returns a {@code RESEND} that weighs as much as the letter that it publishes. */
   public static Step resend(Subject subject, long id, int letterBytes) {
-    return new Step(Kind.RESEND, subject, id, 0, letterBytes, "", null);
+    return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, "", null);
   }
 
   /** Returns an upper bound of its bytes in the log, and of the message that it publishes. */
@@ -86,6 +91,6 @@ public record Step(
     return 48
         + NewMessage.UTF8_BYTES_PER_CHAR * (subject.name().length() + reason.length())
         + letter
-        + (kind == Kind.RESEND ? (int) until : 0);
+        + resentBytes;
   }
 }

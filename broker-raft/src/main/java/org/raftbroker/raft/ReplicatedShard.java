@@ -2,6 +2,7 @@ package org.raftbroker.raft;
 
 import com.google.protobuf.ByteString;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
@@ -266,6 +267,12 @@ public final class ReplicatedShard implements Shard {
   /** Returns whether this node's replica leads and accepts entries. */
   public boolean leads() {
     return leaders.leads();
+  }
+
+  /** Returns the Raft term in which this node's replica leads; empty if it does not lead. */
+  public OptionalLong leadingTerm() {
+    Standing state = leads() ? local.standing().exceptionally(stopped -> null).join() : null;
+    return state != null && state.leads() ? OptionalLong.of(state.term()) : OptionalLong.empty();
   }
 
   @Override

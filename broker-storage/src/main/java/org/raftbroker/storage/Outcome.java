@@ -50,6 +50,11 @@ public final class Outcome {
     return ids[position];
   }
 
+  /** Returns whether a command was rejected that gives no ids. */
+  public boolean isRejected(int position) {
+    return ids[position] == 0;
+  }
+
   /** Returns what stands in the place of the id of a message that expected another head. */
   public static long unexpected(long head) {
     return -1 - head;

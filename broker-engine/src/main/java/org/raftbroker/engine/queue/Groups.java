@@ -23,6 +23,7 @@ import java.util.stream.Stream;
 import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
@@ -34,10 +35,12 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.proto.admin.SubjectId;
 import org.raftbroker.proto.peer.DeadLettersQuestion;
+import org.raftbroker.proto.peer.GetGroupQuestion;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
+import org.raftbroker.proto.peer.ListGroupsQuestion;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -67,7 +70,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   private CompletableFuture<Optional<Group>> find(int shard, String name) {
     return leaders
-        .ask(shard, GroupQuestion.newBuilder().setGroup(name).setDescribe(false))
+        .ask(shard, getRequest(name, false))
         .thenApply(answer -> groupsIn(answer).findFirst());
   }
 
@@ -176,7 +179,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
             GroupQuestion.newBuilder()
                 .setReplace(
                     CommandCodec.toProto(new ReplaceGroup(name, revision, after.orElse(null)))))
-        .thenApply(answer -> answer.getNumber() != 0);
+        .thenApply(GroupAnswer::getApplied);
   }
 
   private static CompletableFuture<Void> again(
@@ -255,7 +258,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
   }
 
   private CompletableFuture<GroupAnswer> page(int shard, String afterName, int limit) {
-    return leaders.ask(shard, GroupQuestion.newBuilder().setGroup(afterName).setGroups(limit));
+    return leaders.ask(shard, listRequest(afterName, limit));
   }
 
   private static Stream<Group> groupsIn(GroupAnswer answer) {
@@ -264,7 +267,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Describes a group; with {@code count}, after counting its backlog. */
   public CompletableFuture<GroupDescription> describe(String name, boolean count) {
-    return askAll(() -> GroupQuestion.newBuilder().setGroup(name).setDescribe(count))
+    return askAll(() -> getRequest(name, count))
         .thenApply(
             answers ->
                 descriptions(answers).stream()
@@ -274,8 +277,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Describes groups by name, with their last counts. */
   public CompletableFuture<List<GroupDescription>> list(String afterName, int limit) {
-    return askAll(() -> GroupQuestion.newBuilder().setGroup(afterName).setGroups(limit))
-        .thenApply(Groups::descriptions);
+    return askAll(() -> listRequest(afterName, limit)).thenApply(Groups::descriptions);
   }
 
   private static List<GroupDescription> descriptions(List<GroupAnswer> answers) {
@@ -337,16 +339,13 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return leaders.shardOf(settlement.getLease().getSubject());
   }
 
-  /**
-   * Applies a step of an administrator to one of the group's subjects, and returns what the log
-   * returns.
-   */
-  public CompletableFuture<Long> apply(Group group, Step step) {
+  /** Applies a step of an administrator to one of the group's subjects. */
+  public CompletableFuture<StepResult> apply(Group group, Step step) {
     return leaders
         .ask(
             leaders.shardOf(step.subject().name()),
             about(group).setStep(CommandCodec.toProto(step)))
-        .thenApply(GroupAnswer::getNumber);
+        .thenApply(answer -> new StepResult(answer.getApplied(), answer.getResentId()));
   }
 
   /** Returns dead letters without their content, by the UTF-8 bytes of their subjects and by id. */
@@ -377,6 +376,17 @@ public record Groups(Leaders leaders, InstantSource clock) {
             about(group).setDeadLetter(SubjectId.newBuilder().setSubject(subject.name()).setId(id)))
         .thenApply(
             answer -> answer.getDeadLettersList().stream().findFirst().map(GroupFormat::toApi));
+  }
+
+  private static GroupQuestion.Builder getRequest(String name, boolean count) {
+    return GroupQuestion.newBuilder()
+        .setGroup(name)
+        .setGet(GetGroupQuestion.newBuilder().setCount(count));
+  }
+
+  private static GroupQuestion.Builder listRequest(String afterName, int limit) {
+    return GroupQuestion.newBuilder()
+        .setList(ListGroupsQuestion.newBuilder().setAfterName(afterName).setLimit(limit));
   }
 
   private static GroupQuestion.Builder about(Group group) {

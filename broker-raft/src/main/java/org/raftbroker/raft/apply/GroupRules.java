@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.StepResult;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -83,29 +84,32 @@ final class GroupRules {
     Group group = group(advance.name());
     if (group != null && group.epoch() == advance.epoch()) {
       for (int i = 0; i < results.length; i++) {
-        results[i] = apply(group, advance.steps().get(i));
+        results[i] = apply(group, advance.steps().get(i)).encode();
       }
     }
     return results;
   }
 
-  private long apply(Group group, Step step) {
+  private StepResult apply(Group group, Step step) {
     Cursor cursor =
         cursors.computeIfAbsent(
             new CursorKey(group.epoch(), step.subject()), key -> view.cursor(group, key.subject()));
     if (step.kind() == Step.Kind.DROP || step.kind() == Step.Kind.RESEND) {
       LogDeadLetter letter = replaceDeadLetter(group, step, null);
       if (letter == null) {
-        return 0;
+        return StepResult.REJECTED;
       }
       cursor.apply(group, step); // continues the subject if this letter has stopped it
       return step.kind() == Step.Kind.DROP
-          ? 1
-          : publish.applyAsLong(
-              new NewMessage(step.subject(), letter.getBody(), 0, letter.getHeadersMap(), null));
+          ? StepResult.APPLIED
+          : new StepResult(
+              true,
+              publish.applyAsLong(
+                  new NewMessage(
+                      step.subject(), letter.getBody(), 0, letter.getHeadersMap(), null)));
     }
     if (!cursor.apply(group, step, id -> replaceReason(group, step.subject(), id, null))) {
-      return 0;
+      return StepResult.REJECTED;
     }
     if (step.kind() == Step.Kind.RETRY && !step.reason().isEmpty()) {
       replaceReason(group, step.subject(), step.id(), step.reason());
@@ -114,7 +118,7 @@ final class GroupRules {
     if (letter != null) {
       replaceDeadLetter(group, step, letter.toBuilder().setDeadLetteredAtMillis(nowMillis).build());
     }
-    return 1;
+    return StepResult.APPLIED;
   }
 
   private void replaceReason(Group group, Subject subject, long id, @Nullable String after) {

@@ -253,7 +253,9 @@ public final class CommandCodec {
             .setSubject(step.subject().name())
             .setId(step.id())
             .setAttempt(step.attempt())
-            .setUntil(step.until())
+            .setToId(step.toId())
+            .setDueMillis(step.dueMillis())
+            .setResentBytes(step.resentBytes())
             .setReason(step.reason());
     ifGiven(step.deadLetter(), proto::setDeadLetter);
     return proto.build();
@@ -273,7 +275,9 @@ public final class CommandCodec {
         subject(proto.getSubject(), subjects),
         proto.getId(),
         proto.getAttempt(),
-        proto.getUntil(),
+        proto.getToId(),
+        proto.getDueMillis(),
+        proto.getResentBytes(),
         proto.getReason(),
         proto.hasDeadLetter() ? known(proto.getDeadLetter()) : null);
   }

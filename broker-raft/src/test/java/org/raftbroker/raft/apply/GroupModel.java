@@ -76,11 +76,11 @@ final class GroupModel {
     switch (step.kind()) {
       case RETRY -> {
         subject.failures.merge(id, 1, Integer::sum);
-        subject.dueMillis.put(id, step.until());
+        subject.dueMillis.put(id, step.dueMillis());
         subject.reasons.put(id, step.reason());
       }
-      case RELEASE -> subject.dueMillis.put(id, step.until());
-      case SKIP -> subject.settled.set((int) id, (int) step.until() + 1);
+      case RELEASE -> subject.dueMillis.put(id, step.dueMillis());
+      case SKIP -> subject.settled.set((int) id, (int) step.toId() + 1);
       default -> subject.settled.set((int) id);
     }
     if (step.kind() == Step.Kind.DEAD_LETTER) {

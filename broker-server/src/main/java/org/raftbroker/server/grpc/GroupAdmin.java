@@ -12,6 +12,7 @@ import org.raftbroker.engine.queue.GroupDefinition;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
@@ -242,7 +243,8 @@ record GroupAdmin(Groups groups) {
   private CompletableFuture<ResendDeadLetterResponse> resend(
       Caller caller, DeadLetterRequest request) {
     return remove(caller, Step.Kind.RESEND, request)
-        .thenApply(id -> ResendDeadLetterResponse.newBuilder().setId(id).build());
+        .thenApply(
+            resent -> ResendDeadLetterResponse.newBuilder().setId(resent.resentId()).build());
   }
 
   private CompletableFuture<DropDeadLetterResponse> drop(Caller caller, DeadLetterRequest request) {
@@ -250,12 +252,14 @@ record GroupAdmin(Groups groups) {
         .thenApply(done -> DropDeadLetterResponse.getDefaultInstance());
   }
 
-  private CompletableFuture<Long> remove(Caller caller, Step.Kind kind, DeadLetterRequest request) {
+  private CompletableFuture<StepResult> remove(
+      Caller caller, Step.Kind kind, DeadLetterRequest request) {
     return administered(caller, request.getGroup())
         .thenCompose(
             group -> groups.apply(group, step(kind, group, request.getSubject(), request.getId())))
         .thenCompose(
-            result -> result == 0 ? failedFuture(notFound(request)) : completedFuture(result));
+            result ->
+                result.isApplied() ? completedFuture(result) : failedFuture(notFound(request)));
   }
 
   private static BrokerException notFound(DeadLetterRequest request) {

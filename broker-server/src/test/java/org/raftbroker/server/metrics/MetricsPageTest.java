@@ -20,6 +20,7 @@ import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.group.Group;
 import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.proto.peer.GetGroupQuestion;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
@@ -51,7 +52,11 @@ class MetricsPageTest {
       leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
       dispatchers
           .get(0)
-          .ask(GroupQuestion.newBuilder().setGroup("g").setDescribe(true).build())
+          .ask(
+              GroupQuestion.newBuilder()
+                  .setGroup("g")
+                  .setGet(GetGroupQuestion.newBuilder().setCount(true))
+                  .build())
           .join();
       metrics.watch(dispatchers);
       metrics.watchPatterns(() -> 0);

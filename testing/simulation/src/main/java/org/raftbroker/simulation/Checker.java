@@ -1,32 +1,35 @@
 package org.raftbroker.simulation;
 
 import static java.util.Objects.requireNonNull;
-import java.util.ArrayList;
-import org.raftbroker.proto.peer.Attach;
+
 import com.google.protobuf.ByteString;
-import org.raftbroker.storage.Changes;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
-import java.util.EnumSet;
-import org.raftbroker.proto.admin.GroupSettings;
-import java.util.HashMap;
-import java.util.HashSet;
-import org.raftbroker.proto.Lease;
-import java.util.List;
-import java.util.Map;
-import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.NewMessage;
-import java.util.Set;
-import org.raftbroker.proto.Settlement;
-import java.util.SortedMap;
-import org.raftbroker.message.StoredMessage;
-import org.raftbroker.message.SubjectPattern;
-import java.util.concurrent.TimeUnit;
-import java.util.TreeMap;
+import org.raftbroker.storage.Changes;
 
 /**
- * Judges what leaders send and what clients see against the promises of docs/groups.md. It learns messages and dead letters from the log, but never reads the engine's cursors.
+ * Judges what leaders send and what clients see against the promises of docs/groups.md. It learns
+ * messages and dead letters from the log, but never reads the engine's cursors.
  */
 final class Checker {
   /** As documented; not the engine's constant, which a defect may change. */
@@ -48,15 +51,20 @@ final class Checker {
 
   /** One message in one group. */
   private record Job(String group, String subject, long id) {
-    Job(String group, Lease lease) { this(group, lease.getSubject(), lease.getId()); }
+    Job(String group, Lease lease) {
+      this(group, lease.getSubject(), lease.getId());
+    }
   }
 
   private static final class History {
     boolean begun;
+
     /** A handler has finished it, or it is a dead letter. */
     boolean finished;
+
     /** A worker was told that it is settled. */
     boolean confirmed;
+
     int confirmedFailures;
   }
 
@@ -67,7 +75,9 @@ final class Checker {
 
   private record Holder(long token, String worker) {}
 
-  Checker(World world) { this.world = world; }
+  Checker(World world) {
+    this.world = world;
+  }
 
   // -- the cluster
 
@@ -76,26 +86,45 @@ final class Checker {
     terms.put(List.of(shard, node), new Term(world.nanos(), new HashSet<>()));
   }
 
-  void clockShowed(long millis) { latestMillis = Math.max(latestMillis, millis); }
+  void clockShowed(long millis) {
+    latestMillis = Math.max(latestMillis, millis);
+  }
 
   void committed(int shard, Changes changes) {
     world.trace("shard", shard, "commits", changes.logIndex());
     for (StoredMessage message : changes.messages()) {
       world.trace("  message", message.subject(), message.id());
-      Violation.unless(bodies.add(body(message)), "a publish is applied twice", message.subject(), message.id());
-      Violation.unless(of(message.subject().name()).put(message.id(), message) == null, "an id is given twice", message.subject(), message.id());
+      Violation.unless(
+          bodies.add(body(message)), "a publish is applied twice", message.subject(), message.id());
+      Violation.unless(
+          of(message.subject().name()).put(message.id(), message) == null,
+          "an id is given twice",
+          message.subject(),
+          message.id());
     }
-    changes.groups().groups().values().forEach(changed -> changed.ifPresent(group -> groupNames.put(group.id(), group.name())));
-    changes.groups().deadLetters().forEach((key, letter) -> {
-      if (letter.isPresent()) {
-        Job job = new Job(requireNonNull(groupNames.get(key.groupId())), key.subject().name(), key.id());
-        world.trace("  dead letter", job);
-        history(job).finished = true;
-        if (!history(job).begun) {
-          tolerate(KnownDefect.UNTRIED_DEAD_LETTER, job);
-        }
-      }
-    });
+    changes
+        .groups()
+        .groups()
+        .values()
+        .forEach(changed -> changed.ifPresent(group -> groupNames.put(group.id(), group.name())));
+    changes
+        .groups()
+        .deadLetters()
+        .forEach(
+            (key, letter) -> {
+              if (letter.isPresent()) {
+                Job job =
+                    new Job(
+                        requireNonNull(groupNames.get(key.groupId())),
+                        key.subject().name(),
+                        key.id());
+                world.trace("  dead letter", job);
+                history(job).finished = true;
+                if (!history(job).begun) {
+                  tolerate(KnownDefect.UNTRIED_DEAD_LETTER, job);
+                }
+              }
+            });
   }
 
   /** Checks a frame at the moment when a leader sends it. */
@@ -108,13 +137,35 @@ final class Checker {
     attach.getWorker().getHeldList().forEach(lease -> term.stated.add(lease.getToken()));
     for (DispatchedBatch batch : frame.getBatchesList()) {
       Lease first = batch.getMessages(0).getLease();
-      world.trace(leader.id, "grants", new Job(group, first), "x", batch.getMessagesCount(), "attempt", first.getAttempt(), "to", attach.getWorker().getName());
+      world.trace(
+          leader.id,
+          "grants",
+          new Job(group, first),
+          "x",
+          batch.getMessagesCount(),
+          "attempt",
+          first.getAttempt(),
+          "to",
+          attach.getWorker().getName());
       // A pause may have separated the grant from its frame, but it extends the lease as well.
-      grants.put(first.getToken(), new Grant(term, world.nanos(), world.nanos() + TimeUnit.MILLISECONDS.toNanos(batch.getLeaseMillis())));
+      grants.put(
+          first.getToken(),
+          new Grant(
+              term,
+              world.nanos(),
+              world.nanos() + TimeUnit.MILLISECONDS.toNanos(batch.getLeaseMillis())));
       batch.getMessagesList().forEach(message -> checkGrant(leader, group, message));
       if (!settings(group).getUnordered()) {
-        of(first.getSubject()).headMap(first.getId()).values().forEach(earlier ->
-            Violation.unless(isFinished(group, earlier), "a message overtakes an earlier one", new Job(group, first), earlier.id()));
+        of(first.getSubject())
+            .headMap(first.getId())
+            .values()
+            .forEach(
+                earlier ->
+                    Violation.unless(
+                        isFinished(group, earlier),
+                        "a message overtakes an earlier one",
+                        new Job(group, first),
+                        earlier.id()));
       }
     }
   }
@@ -123,24 +174,43 @@ final class Checker {
     Job job = new Job(group, granted.getLease());
     int attempt = granted.getLease().getAttempt();
     StoredMessage stored = of(job.subject).get(job.id);
-    Violation.unless(stored != null && granted.getMessage().equals(ByteString.copyFrom(stored.frame())), "a worker gets what was not published", job);
+    Violation.unless(
+        stored != null && granted.getMessage().equals(ByteString.copyFrom(stored.frame())),
+        "a worker gets what was not published",
+        job);
     Violation.unless(!history(job).confirmed, "a settled message returns", job);
-    Violation.unless(attempt > history(job).confirmedFailures, "a failed attempt is forgotten", job, attempt);
-    Violation.unless(attempt <= settings(group).getMaxAttempts(), "a message has too many attempts", job, attempt);
-    Violation.unless(MessageFrame.deliverAtMillis(requireNonNull(stored).frame()) <= leader.millis(), "a delayed message is early", job);
+    Violation.unless(
+        attempt > history(job).confirmedFailures, "a failed attempt is forgotten", job, attempt);
+    Violation.unless(
+        attempt <= settings(group).getMaxAttempts(),
+        "a message has too many attempts",
+        job,
+        attempt);
+    Violation.unless(
+        MessageFrame.deliverAtMillis(requireNonNull(stored).frame()) <= leader.millis(),
+        "a delayed message is early",
+        job);
   }
 
   // -- clients
 
-  void created(String group, GroupSettings settings) { groups.put(group, settings); }
+  void created(String group, GroupSettings settings) {
+    groups.put(group, settings);
+  }
 
   void published(NewMessage message, long id) {
     StoredMessage stored = of(message.subject().name()).get(id);
-    Violation.unless(stored != null && body(stored).equals(message.body()), "an acknowledged publish is lost", message.subject(), id);
+    Violation.unless(
+        stored != null && body(stored).equals(message.body()),
+        "an acknowledged publish is lost",
+        message.subject(),
+        id);
   }
 
   /** Records that messages may be missing from now on. */
-  void purging(String subject, long upToId) { purgedIds.merge(subject, upToId, Math::max); }
+  void purging(String subject, long upToId) {
+    purgedIds.merge(subject, upToId, Math::max);
+  }
 
   /** Records that a worker has received a lease, and relies on it until {@link #lettingGo}. */
   void holding(String group, String worker, Lease lease) {
@@ -149,14 +219,20 @@ final class Checker {
       return;
     }
     Holder other = holders.put(exclusive(group, lease), new Holder(lease.getToken(), worker));
-    if (other == null || other.token == lease.getToken() || grant(other.token).untilNanos <= world.nanos()) {
+    if (other == null
+        || other.token == lease.getToken()
+        || grant(other.token).untilNanos <= world.nanos()) {
       return;
     }
     boolean isLater = own.term.electedNanos > grant(other.token).term.electedNanos;
     Grant later = isLater ? own : grant(other.token);
     long earlierToken = isLater ? other.token : lease.getToken();
-    boolean wasUnheard = later.term != grant(earlierToken).term && later.nanos - later.term.electedNanos >= GRACE_NANOS && !later.term.stated.contains(earlierToken);
-    Violation.unless(wasUnheard, "two workers hold the same", new Job(group, lease), worker, other.worker);
+    boolean wasUnheard =
+        later.term != grant(earlierToken).term
+            && later.nanos - later.term.electedNanos >= GRACE_NANOS
+            && !later.term.stated.contains(earlierToken);
+    Violation.unless(
+        wasUnheard, "two workers hold the same", new Job(group, lease), worker, other.worker);
     tolerate(KnownDefect.ELECTION_ENDS_A_LEASE, new Job(group, lease));
   }
 
@@ -166,20 +242,27 @@ final class Checker {
 
   /** Returns what only one worker may hold. */
   private Object exclusive(String group, Lease lease) {
-    return settings(group).getUnordered() ? new Job(group, lease) : List.of(group, lease.getSubject());
+    return settings(group).getUnordered()
+        ? new Job(group, lease)
+        : List.of(group, lease.getSubject());
   }
 
-  void beginning(String group, Lease lease) { history(new Job(group, lease)).begun = true; }
+  void beginning(String group, Lease lease) {
+    history(new Job(group, lease)).begun = true;
+  }
 
   void settling(String group, Settlement settlement) {
-    history(new Job(group, settlement.getLease())).finished |= settlement.getAction() == Settlement.Action.ACK;
+    history(new Job(group, settlement.getLease())).finished |=
+        settlement.getAction() == Settlement.Action.ACK;
   }
 
   void confirmed(String group, Settlement settlement) {
     History history = history(new Job(group, settlement.getLease()));
     switch (settlement.getAction()) {
       case ACK, DEAD_LETTER -> history.confirmed = true;
-      case RETRY -> history.confirmedFailures = Math.max(history.confirmedFailures, settlement.getLease().getAttempt());
+      case RETRY ->
+          history.confirmedFailures =
+              Math.max(history.confirmedFailures, settlement.getLease().getAttempt());
       default -> {}
     }
   }
@@ -188,17 +271,44 @@ final class Checker {
   void received(StoredMessage message, long previousId) {
     SortedMap<Long, StoredMessage> all = of(message.subject().name());
     StoredMessage stored = all.get(message.id());
-    Violation.unless(stored != null && body(stored).equals(body(message)), "a subscriber gets what was not published", message.subject(), message.id());
-    Violation.unless(message.id() > previousId, "a subscription goes back", message.subject(), message.id());
-    all.subMap(previousId + 1, message.id()).values().forEach(missed -> Violation.unless(mayBeRemoved(missed), "a subscription has a gap", missed.subject(), missed.id()));
+    Violation.unless(
+        stored != null && body(stored).equals(body(message)),
+        "a subscriber gets what was not published",
+        message.subject(),
+        message.id());
+    Violation.unless(
+        message.id() > previousId, "a subscription goes back", message.subject(), message.id());
+    all.subMap(previousId + 1, message.id())
+        .values()
+        .forEach(
+            missed ->
+                Violation.unless(
+                    mayBeRemoved(missed),
+                    "a subscription has a gap",
+                    missed.subject(),
+                    missed.id()));
+  }
+
+  boolean haveSameTime(String subject, long id, long otherId) {
+    return LongStream.of(id, otherId)
+            .map(
+                each ->
+                    MessageFrame.publishedAtMillis(requireNonNull(of(subject).get(each)).frame()))
+            .distinct()
+            .count()
+        == 1;
   }
 
   // -- progress
 
   /** Returns the subjects that have messages. */
-  List<String> subjects() { return List.copyOf(messages.keySet()); }
+  List<String> subjects() {
+    return List.copyOf(messages.keySet());
+  }
 
-  long head(String subject) { return of(subject).isEmpty() ? 0 : of(subject).lastKey(); }
+  long head(String subject) {
+    return of(subject).isEmpty() ? 0 : of(subject).lastKey();
+  }
 
   /** Returns whether a subject has a message after this id that cannot have been removed. */
   boolean hasMessageAfter(String subject, long id) {
@@ -208,9 +318,17 @@ final class Checker {
   /** Returns the messages that a group has not finished. */
   List<String> unfinished() {
     List<String> unfinished = new ArrayList<>();
-    groups.forEach((group, settings) -> messages.values().stream().flatMap(byId -> byId.values().stream())
-        .filter(message -> SubjectPattern.of(settings.getSubjects(0)).matches(message.subject()) && !isFinished(group, message))
-        .forEach(message -> unfinished.add(group + " " + message.subject() + "#" + message.id())));
+    groups.forEach(
+        (group, settings) ->
+            messages.values().stream()
+                .flatMap(byId -> byId.values().stream())
+                .filter(
+                    message ->
+                        SubjectPattern.of(settings.getSubjects(0)).matches(message.subject())
+                            && !isFinished(group, message))
+                .forEach(
+                    message ->
+                        unfinished.add(group + " " + message.subject() + "#" + message.id())));
     return unfinished;
   }
 
@@ -220,20 +338,32 @@ final class Checker {
   }
 
   private boolean isFinished(String group, StoredMessage message) {
-    return history(new Job(group, message.subject().name(), message.id())).finished || mayBeRemoved(message);
+    return history(new Job(group, message.subject().name(), message.id())).finished
+        || mayBeRemoved(message);
   }
 
   private boolean mayBeRemoved(StoredMessage message) {
-    return message.isExpiredAt(latestMillis) || message.id() <= purgedIds.getOrDefault(message.subject().name(), 0L);
+    return message.isExpiredAt(latestMillis)
+        || message.id() <= purgedIds.getOrDefault(message.subject().name(), 0L);
   }
 
-  private SortedMap<Long, StoredMessage> of(String subject) { return messages.computeIfAbsent(subject, absent -> new TreeMap<>()); }
+  private SortedMap<Long, StoredMessage> of(String subject) {
+    return messages.computeIfAbsent(subject, absent -> new TreeMap<>());
+  }
 
-  private History history(Job job) { return histories.computeIfAbsent(job, absent -> new History()); }
+  private History history(Job job) {
+    return histories.computeIfAbsent(job, absent -> new History());
+  }
 
-  private Grant grant(long token) { return requireNonNull(grants.get(token)); }
+  private Grant grant(long token) {
+    return requireNonNull(grants.get(token));
+  }
 
-  private GroupSettings settings(String group) { return requireNonNull(groups.get(group)); }
+  private GroupSettings settings(String group) {
+    return requireNonNull(groups.get(group));
+  }
 
-  private static ByteString body(StoredMessage message) { return MessageFrame.decode(message.frame()).getBody(); }
+  private static ByteString body(StoredMessage message) {
+    return MessageFrame.decode(message.frame()).getBody();
+  }
 }

@@ -1,28 +1,32 @@
 package org.raftbroker.simulation;
 
 import static java.time.Duration.ofSeconds;
-import java.util.ArrayList;
+
 import com.google.protobuf.ByteString;
-import java.util.concurrent.CompletableFuture;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.raftbroker.engine.queue.GroupDefinition;
+import org.raftbroker.group.Step;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.Map;
-import org.raftbroker.message.NewMessage;
-import org.raftbroker.group.Step;
-import java.util.stream.Stream;
-import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.SubjectId;
 
-/** The programs around a cluster: a publisher, an operator, workers under a supervisor, and subscribers. */
+/**
+ * The programs around a cluster: a publisher, an operator, workers under a supervisor, and
+ * subscribers.
+ */
 final class Clients {
   /** Longer than progress may take. */
-  static final Duration FAR_DELAY = Duration.ofMinutes(5);
+  private static final Duration FAR_DELAY = Duration.ofMinutes(5);
 
   private final Cluster cluster;
   private final World world;
@@ -45,12 +49,28 @@ final class Clients {
   void createGroups() {
     for (String name : world.chance(0.3) ? List.of("g1", "g2") : List.of("g1")) {
       boolean unordered = world.chance(0.35);
-      GroupSettings settings = GroupDefinition.created(GroupSettings.newBuilder()
-          .addSubjects(groups.isEmpty() ? ">" : "a.>").setUnordered(unordered)
-          .setMaxBatchSize(world.anyOf(List.of(1, 1, 4))).setLeaseMillis(world.anyOf(List.of(1_000, 8_000, 20_000)))
-          .setMaxAttempts(world.anyOf(List.of(2, 5))).setRetryMinMillis(100).setRetryMaxMillis(1_000)
-          .setStopOnDeadLetter(!unordered && world.chance(0.3)).setFairnessDepth(world.anyOf(List.of(0, 0, 1))).build());
-      world.trace("group", name, "unordered", unordered, "lease", settings.getLeaseMillis(), "stops", settings.getStopOnDeadLetter());
+      GroupSettings settings =
+          GroupDefinition.created(
+              GroupSettings.newBuilder()
+                  .addSubjects(groups.isEmpty() ? ">" : "a.>")
+                  .setUnordered(unordered)
+                  .setMaxBatchSize(world.anyOf(List.of(1, 1, 4)))
+                  .setLeaseMillis(world.anyOf(List.of(1_000, 8_000, 20_000)))
+                  .setMaxAttempts(world.anyOf(List.of(2, 5)))
+                  .setRetryMinMillis(100)
+                  .setRetryMaxMillis(1_000)
+                  .setStopOnDeadLetter(!unordered && world.chance(0.3))
+                  .setFairnessDepth(world.anyOf(List.of(0, 0, 1)))
+                  .build());
+      world.trace(
+          "group",
+          name,
+          "unordered",
+          unordered,
+          "lease",
+          settings.getLeaseMillis(),
+          "stops",
+          settings.getStopOnDeadLetter());
       groups.add(name);
       cluster.checker.created(name, settings);
       await(engine -> engine.groups.create(name, settings, GroupStart.getDefaultInstance()));
@@ -68,26 +88,48 @@ final class Clients {
     publishRegularly();
     operator.main.every(ofSeconds(1), ofSeconds(1), () -> groups.forEach(this::dropDeadLetters));
     if (world.chance(0.05)) {
-      operator.main.schedule(world.between(0, 10_000), () -> IntStream.range(0, 20).forEach(part -> publish(IntStream.range(0, 40).mapToObj(i -> message("many." + part + "." + i)).toList())));
+      operator.main.schedule(
+          world.between(0, 10_000),
+          () ->
+              IntStream.range(0, 20)
+                  .forEach(
+                      part ->
+                          publish(
+                              IntStream.range(0, 40)
+                                  .mapToObj(i -> message("many." + part + "." + i))
+                                  .toList())));
     }
   }
 
   private SimulatedWorker newWorker(int number) {
-    var worker = new SimulatedWorker(cluster, "w" + number, groups.get(number % groups.size()), () -> hasFaults);
+    var worker =
+        new SimulatedWorker(
+            cluster, "w" + number, groups.get(number % groups.size()), () -> hasFaults);
     worker.start();
     return worker;
   }
 
   List<String> hosts() {
-    return Stream.concat(workers.stream().map(worker -> worker.process.host), subscribers.stream().map(each -> each.process.host)).toList();
+    return Stream.concat(
+            workers.stream().map(worker -> worker.process.host),
+            subscribers.stream().map(each -> each.process.host))
+        .toList();
   }
 
   private void publishRegularly() {
     if (hasFaults) {
-      int count = world.chance(0.1) ? 8 : 1;
-      publish(Stream.generate(() -> message((world.chance(0.5) ? "a." : "b.") + world.random.nextInt(subjects))).limit(count).toList());
+      publishNow(world.chance(0.1) ? 8 : 1);
+
       operator.main.schedule(world.between(0, 700), this::publishRegularly);
     }
+  }
+
+  void publishNow(int count) {
+    publish(
+        Stream.generate(
+                () -> message((world.chance(0.5) ? "a." : "b.") + world.random.nextInt(subjects)))
+            .limit(count)
+            .toList());
   }
 
   private NewMessage message(String subject) {
@@ -96,14 +138,27 @@ final class Clients {
 
   private NewMessage message(String subject, Duration delay) {
     String body = (world.chance(0.02) ? SimulatedWorker.POISON : "job") + ++published;
-    return new NewMessage(new Subject(subject), ByteString.copyFromUtf8(body), world.chance(0.05) ? 2 : 0, Map.of(), null, NewMessage.ANY_HEAD, delay.toMillis());
+    return new NewMessage(
+        new Subject(subject),
+        ByteString.copyFromUtf8(body),
+        world.chance(0.05) ? 2 : 0,
+        Map.of(),
+        null,
+        NewMessage.ANY_HEAD,
+        delay.toMillis());
   }
 
   /** Publishes once: after a failure, the messages may or may not exist. */
   private void publish(List<NewMessage> messages) {
     for (NewMessage message : messages) {
-      var unused = cluster.call(operator, engine -> engine.shards.of(message.subject()).publish(List.of(message)))
-          .thenAccept(outcome -> operator.main.execute(() -> cluster.checker.published(message, outcome.id(0))));
+      var unused =
+          cluster
+              .call(
+                  operator, engine -> engine.shards.of(message.subject()).publish(List.of(message)))
+              .thenAccept(
+                  outcome ->
+                      operator.main.execute(
+                          () -> cluster.checker.published(message, outcome.id(0))));
     }
   }
 
@@ -131,7 +186,10 @@ final class Clients {
       long upToId = world.random.nextLong(cluster.checker.head(subject) + 1);
       world.trace("purge", subject, upToId);
       cluster.checker.purging(subject, upToId);
-      var unused = cluster.call(operator, engine -> engine.shards.of(new Subject(subject)).purge(new Subject(subject), upToId));
+      var unused =
+          cluster.call(
+              operator,
+              engine -> engine.shards.of(new Subject(subject)).purge(new Subject(subject), upToId));
     }
   }
 
@@ -145,32 +203,65 @@ final class Clients {
     String group = world.anyOf(groups);
     world.trace("pause", group);
     var unused = cluster.call(operator, engine -> setPaused(engine, group, true));
-    operator.main.schedule(world.between(100, 3_000), () -> {
-      var unusedToo = cluster.call(operator, engine -> setPaused(engine, group, false));
-    });
+    operator.main.schedule(
+        world.between(100, 3_000),
+        () -> {
+          var unusedToo = cluster.call(operator, engine -> setPaused(engine, group, false));
+        });
   }
 
   private static CompletableFuture<Void> setPaused(Engine engine, String name, boolean paused) {
-    return engine.groups.get(name).thenCompose(group -> engine.groups.update(group, GroupSettings.newBuilder().setPaused(paused).build()));
+    return engine
+        .groups
+        .get(name)
+        .thenCompose(
+            group ->
+                engine.groups.update(group, GroupSettings.newBuilder().setPaused(paused).build()));
   }
 
   /** Lets the subjects continue that dead letters have stopped. */
   private void dropDeadLetters(String name) {
-    var unused = cluster.call(operator, engine -> engine.groups.get(name).thenCompose(group ->
-        engine.groups.deadLetters(group, SubjectId.getDefaultInstance(), 100).thenAccept(letters -> letters.forEach(letter -> {
-          var unusedToo = engine.groups.apply(group, Step.of(Step.Kind.DROP, new Subject(letter.getSubject()), letter.getId()));
-        }))));
+    var unused =
+        cluster.call(
+            operator,
+            engine ->
+                engine
+                    .groups
+                    .get(name)
+                    .thenCompose(
+                        group ->
+                            engine
+                                .groups
+                                .deadLetters(group, SubjectId.getDefaultInstance(), 100)
+                                .thenAccept(
+                                    letters ->
+                                        letters.forEach(
+                                            letter -> {
+                                              var unusedToo =
+                                                  engine.groups.apply(
+                                                      group,
+                                                      Step.of(
+                                                          Step.Kind.DROP,
+                                                          new Subject(letter.getSubject()),
+                                                          letter.getId()));
+                                            }))));
   }
 
   /** Stops publishing. Handlers now fail only for poison. */
-  void endFaults() { hasFaults = false; }
+  void endFaults() {
+    hasFaults = false;
+  }
 
   // -- without faults
 
-  /** Does what an operator does after an outage: resumes the groups, and restarts workers that hang. */
+  /**
+   * Does what an operator does after an outage: resumes the groups, and restarts workers that hang.
+   */
   void repair() {
     groups.forEach(group -> await(engine -> setPaused(engine, group, false)));
-    IntStream.range(0, workers.size()).filter(number -> workers.get(number).hangs()).forEach(this::replace);
+    IntStream.range(0, workers.size())
+        .filter(number -> workers.get(number).hangs())
+        .forEach(this::replace);
   }
 
   /** Purges a message that a group holds back for long, and publishes another one behind it. */
@@ -186,11 +277,15 @@ final class Clients {
   /** Returns what workers and subscribers have not finished, and the groups that report work. */
   List<String> unfinished() {
     List<String> unfinished = new ArrayList<>(cluster.checker.unfinished());
-    subscribers.forEach(each -> each.behind().forEach(subject -> unfinished.add(each.process.host + " " + subject)));
+    subscribers.forEach(
+        each ->
+            each.behind().forEach(subject -> unfinished.add(each.process.host + " " + subject)));
     for (String group : unfinished.isEmpty() ? groups : List.<String>of()) {
       GroupDescription state = await(engine -> engine.groups.describe(group, true));
       if (state.getBacklog() + state.getInFlight() + state.getDeadLetters() > 0) {
-        unfinished.add("%s reports backlog %s, in flight %s, dead letters %s".formatted(group, state.getBacklog(), state.getInFlight(), state.getDeadLetters()));
+        unfinished.add(
+            "%s reports backlog %s, in flight %s, dead letters %s"
+                .formatted(group, state.getBacklog(), state.getInFlight(), state.getDeadLetters()));
       }
     }
     return unfinished;
@@ -199,13 +294,19 @@ final class Clients {
   void stop() {
     cluster.network.kill(operator);
     subscribers.forEach(each -> cluster.network.kill(each.process));
-    workers.forEach(worker -> (world.chance(0.5) ? (Runnable) worker::kill : (Runnable) worker::leave).run());
+    workers.forEach(
+        worker -> (world.chance(0.5) ? (Runnable) worker::kill : (Runnable) worker::leave).run());
   }
 
   /** Runs a request that a cluster without faults must answer. */
   private <T> T await(Function<Engine, CompletableFuture<T>> request) {
     CompletableFuture<T> response = cluster.call(operator, request);
     world.runUntil(ofSeconds(10), response::isDone);
-    return response.exceptionally(failure -> { throw new Violation("a healthy cluster fails a request", failure); }).join();
+    return response
+        .exceptionally(
+            failure -> {
+              throw new Violation("a healthy cluster fails a request", failure);
+            })
+        .join();
   }
 }

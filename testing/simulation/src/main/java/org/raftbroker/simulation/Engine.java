@@ -1,43 +1,44 @@
 package org.raftbroker.simulation;
 
-import org.raftbroker.raft.command.Command.Expire;
-import static java.util.Objects.requireNonNull;
 import static java.time.Duration.ofSeconds;
-import org.raftbroker.raft.ApplyListener;
+import static java.util.Objects.requireNonNull;
+
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
-import org.raftbroker.proto.peer.Attach;
-import org.raftbroker.raft.CommitObserver;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import org.raftbroker.engine.subscription.CursorDelivery;
-import org.raftbroker.engine.subscription.DeliveryConfig;
-import org.raftbroker.proto.peer.DispatchRequest;
-import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.engine.queue.dispatch.Dispatchers;
-import org.raftbroker.engine.subscription.Feeds;
 import java.util.function.Function;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.raft.GroupCommitConfig;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.queue.Leaders;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.queue.dispatch.Link;
-import java.util.List;
-import org.raftbroker.proto.peer.MatchAnswer;
-import org.raftbroker.proto.peer.MatchQuestion;
-import org.raftbroker.engine.subscription.pattern.Matches;
-import org.jspecify.annotations.Nullable;
-import org.raftbroker.storage.Outcome;
-import org.raftbroker.raft.Peers;
-import java.lang.reflect.Proxy;
 import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
+import org.raftbroker.engine.subscription.CursorDelivery;
+import org.raftbroker.engine.subscription.DeliveryConfig;
+import org.raftbroker.engine.subscription.Feeds;
+import org.raftbroker.engine.subscription.pattern.Matches;
+import org.raftbroker.engine.subscription.pattern.Wildcards;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchRequest;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.MatchAnswer;
+import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.CommitObserver;
+import org.raftbroker.raft.GroupCommitConfig;
+import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.time.Scheduler;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Submission;
-import org.raftbroker.engine.subscription.pattern.Wildcards;
+import org.raftbroker.storage.Outcome;
+import org.raftbroker.time.Scheduler;
 
 /** The real parts of one process of a node, connected as {@code BrokerNode} connects them. */
 final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, CommitObserver {
@@ -63,13 +64,30 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
     this.node = node;
     this.process = node.process();
     Scheduler scheduler = process.main;
-    var shared = new ReplicatedShard.Shared(node.id, GroupCommitConfig.DEFAULT, this, this, scheduler.fork("commit-timer", 1), scheduler.fork("disk-reads", 2), node::millis, LEADERLESS_MILLIS, null, shard -> Node.IDS);
+    var shared =
+        new ReplicatedShard.Shared(
+            node.id,
+            GroupCommitConfig.DEFAULT,
+            this,
+            this,
+            scheduler.fork("commit-timer", 1),
+            scheduler.fork("disk-reads", 2),
+            node::millis,
+            LEADERLESS_MILLIS,
+            null,
+            shard -> Node.IDS);
     for (SimulatedRaft.Replica replica : node.replicas) {
-      replicated.add(new ReplicatedShard(replicated.size(), replica, replica.store.reader(), replica, shared));
+      replicated.add(
+          new ReplicatedShard(replicated.size(), replica, replica.store.reader(), replica, shared));
     }
     shards = new Shards(replicated);
-    Feeds feeds = (shard, subject, fromId, receiver) -> { throw allShardsAreHere(); };
-    delivery = new CursorDelivery(shards, feeds, DeliveryConfig.DEFAULT, node, scheduler, (messages, bytes) -> {});
+    Feeds feeds =
+        (shard, subject, fromId, receiver) -> {
+          throw allShardsAreHere();
+        };
+    delivery =
+        new CursorDelivery(
+            shards, feeds, DeliveryConfig.DEFAULT, node, scheduler, (messages, bytes) -> {});
     matches = new Matches(replicated, scheduler);
     patterns = new Wildcards(shards, matches, this, node, scheduler, (messages, bytes) -> {});
     dispatchers = new Dispatchers(replicated, node, scheduler, GROUP_HEAP_BYTES);
@@ -77,7 +95,8 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
   }
 
   void start() {
-    node.replicas.forEach(replica -> replica.start(ApplyListener.all(delivery, dispatchers, matches)));
+    node.replicas.forEach(
+        replica -> replica.start(ApplyListener.all(delivery, dispatchers, matches)));
     delivery.start();
     dispatchers.start();
     groups.startRepairs();
@@ -93,7 +112,9 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
   }
 
   /** Returns the parts whose memory is checked. */
-  List<Object> parts() { return List.of(replicated, delivery, matches, patterns, dispatchers, groups); }
+  List<Object> parts() {
+    return List.of(replicated, delivery, matches, patterns, dispatchers, groups);
+  }
 
   /** Returns leaders whose links all pass through {@link #attach}, where the checker sees them. */
   Leaders observedLeaders() {
@@ -110,24 +131,41 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
     private @Nullable Link atLeader;
 
     RemoteLink(Engine leader, Attach attach, Consumer<DispatchResponse> frames) {
-      var broken = DispatchResponse.newBuilder().setRefusal(Refusals.noLeader(attach.getShard(), "the connection broke").toProto()).build();
-      connection = cluster.network.new Connection(process, leader.process, () -> frames.accept(broken));
-      connection.onEndAtServer(() -> {
-        if (atLeader != null) {
-          atLeader.close();
-        }
-      });
-      connection.toServer(() -> atLeader = leader.dispatchers.get(attach.getShard()).attach(attach, frame -> {
-        cluster.checker.dispatched(leader.node, attach, frame);
-        connection.toClient(() -> frames.accept(frame));
-      }));
+      var broken =
+          DispatchResponse.newBuilder()
+              .setRefusal(Refusals.noLeader(attach.getShard(), "the connection broke").toProto())
+              .build();
+      connection =
+          cluster.network.new Connection(process, leader.process, () -> frames.accept(broken));
+      connection.onEndAtServer(
+          () -> {
+            if (atLeader != null) {
+              atLeader.close();
+            }
+          });
+      connection.toServer(
+          () ->
+              atLeader =
+                  leader
+                      .dispatchers
+                      .get(attach.getShard())
+                      .attach(
+                          attach,
+                          frame -> {
+                            cluster.checker.dispatched(leader.node, attach, frame);
+                            connection.toClient(() -> frames.accept(frame));
+                          }));
     }
 
     @Override
-    public void send(DispatchRequest request) { connection.toServer(() -> requireNonNull(atLeader).send(request)); }
+    public void send(DispatchRequest request) {
+      connection.toServer(() -> requireNonNull(atLeader).send(request));
+    }
 
     @Override
-    public void close() { connection.toServer(connection::close); }
+    public void close() {
+      connection.toServer(connection::close);
+    }
   }
 
   @Override
@@ -136,33 +174,44 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
   }
 
   @Override
-  public CompletableFuture<List<Outcome>> forward(String memberId, int shard, List<Submission> submissions) {
+  public CompletableFuture<List<Outcome>> forward(
+      String memberId, int shard, List<Submission> submissions) {
     return call(memberId, other -> other.replicated.get(shard).submit(submissions));
   }
 
   @Override
   public ShardQueries replica(String memberId, int shard) {
-    return (ShardQueries) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {ShardQueries.class},
-        (proxy, method, arguments) -> {
-          if (!method.getName().equals("standing")) {
-            throw allShardsAreHere();
-          }
-          return call(memberId, other -> other.replicated.get(shard).local().standing());
-        });
+    return (ShardQueries)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {ShardQueries.class},
+            (proxy, method, arguments) -> {
+              if (!method.getName().equals("standing")) {
+                throw allShardsAreHere();
+              }
+              return call(memberId, other -> other.replicated.get(shard).local().standing());
+            });
   }
 
-  private <T> CompletableFuture<T> call(String memberId, Function<Engine, CompletableFuture<T>> call) {
+  private <T> CompletableFuture<T> call(
+      String memberId, Function<Engine, CompletableFuture<T>> call) {
     Engine other = cluster.node(memberId).engine();
     return cluster.network.call(process, other.process, () -> call.apply(other));
   }
 
   @Override
-  public List<String> members(int shard) { throw allShardsAreHere(); }
+  public List<String> members(int shard) {
+    throw allShardsAreHere();
+  }
 
   @Override
-  public CompletableFuture<MatchAnswer> read(String memberId, MatchQuestion question) { throw allShardsAreHere(); }
+  public CompletableFuture<MatchAnswer> read(String memberId, MatchQuestion question) {
+    throw allShardsAreHere();
+  }
 
-  private static Violation allShardsAreHere() { return new Violation("a node with a replica reads at another node"); }
+  private static Violation allShardsAreHere() {
+    return new Violation("a node with a replica reads at another node");
+  }
 
   @Override
   public void onCommitted(int shard, int messages, int bytes, long nanos) {}

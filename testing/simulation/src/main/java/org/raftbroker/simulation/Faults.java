@@ -1,12 +1,16 @@
 package org.raftbroker.simulation;
 
 import static java.time.Duration.ofSeconds;
-import java.util.ArrayList;
+
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** What goes wrong. Each simulation uses a random half of the kinds, so that no kind hides another (Groce et al., Swarm Testing, 2012). */
+/**
+ * What goes wrong. Each simulation uses a random half of the kinds, so that no kind hides another
+ * (Groce et al., Swarm Testing, 2012).
+ */
 final class Faults {
   /** Every fault ends within this time. */
   static final Duration LONGEST = ofSeconds(9);
@@ -20,8 +24,22 @@ final class Faults {
     this.cluster = cluster;
     this.clients = clients;
     this.world = cluster.world;
-    Stream.<Runnable>of(this::crash, this::pause, this::isolate, this::cutOneWay, this::cutClient, this::reset, this::stall, this::transferLeadership, this::setClock,
-        clients::replaceWorker, clients::purge, clients::reserveIds, clients::pauseGroup).filter(kind -> world.chance(0.5)).forEach(kinds::add);
+    Stream.<Runnable>of(
+            this::crash,
+            this::pause,
+            this::isolate,
+            this::cutOneWay,
+            this::cutClient,
+            this::reset,
+            this::stall,
+            this::transferLeadership,
+            this::setClock,
+            clients::replaceWorker,
+            clients::purge,
+            clients::reserveIds,
+            clients::pauseGroup)
+        .filter(kind -> world.chance(0.5))
+        .forEach(kinds::add);
   }
 
   void injectOne() {
@@ -30,17 +48,21 @@ final class Faults {
     }
   }
 
-  private Duration aWhile() { return world.between(50, world.chance(0.5) ? 2_000 : LONGEST.toMillis()); }
+  private Duration aWhile() {
+    return world.between(50, world.chance(0.5) ? 2_000 : LONGEST.toMillis());
+  }
 
   private void crash() {
     Node node = world.anyOf(cluster.nodes);
     if (node.process().isAlive()) {
       world.trace(node.id, "crashes");
       cluster.network.kill(node.process());
-      world.after(aWhile(), () -> {
-        world.trace(node.id, "starts");
-        node.start();
-      });
+      world.after(
+          aWhile(),
+          () -> {
+            world.trace(node.id, "starts");
+            node.start();
+          });
     }
   }
 
@@ -61,13 +83,18 @@ final class Faults {
     }
   }
 
-  private void cutOneWay() { cut(world.anyOf(Node.IDS), world.anyOf(Node.IDS), aWhile()); }
+  private void cutOneWay() {
+    cut(world.anyOf(Node.IDS), world.anyOf(Node.IDS), aWhile());
+  }
 
   private void cutClient() {
     String client = world.anyOf(clients.hosts());
     boolean outward = world.chance(0.5);
     Duration duration = aWhile();
     Node.IDS.forEach(node -> cut(outward ? client : node, outward ? node : client, duration));
+    if (world.chance(0.5)) {
+      transferLeadership();
+    }
   }
 
   private void cut(String from, String to, Duration duration) {
@@ -89,7 +116,11 @@ final class Faults {
     world.anyOf(cluster.logs).stall(duration);
   }
 
-  private void transferLeadership() { world.anyOf(cluster.logs).transferLeadership(); }
+  /** With publishes, because the old leader has not noticed yet. */
+  private void transferLeadership() {
+    world.anyOf(cluster.logs).transferLeadership();
+    world.after(world.between(0, 20), () -> clients.publishNow(2));
+  }
 
   private void setClock() {
     Node node = world.anyOf(cluster.nodes);

@@ -1,41 +1,47 @@
 package org.raftbroker.simulation;
 
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.lang.reflect.Field;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.lang.reflect.Modifier;
-import org.jspecify.annotations.Nullable;
-import org.raftbroker.message.PatternIndex;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.PatternIndex;
 
 /** Counts what the engine's parts keep, by following their fields. It needs no help from them. */
 final class Heap {
   /** The name under which the entries of all collections are counted. */
   static final String ENTRIES = "entries of collections";
 
-  private static final ClassValue<List<Field>> FIELDS = new ClassValue<>() {
-    @Override
-    protected List<Field> computeValue(Class<?> type) {
-      List<Field> fields = new ArrayList<>(isEngine(type.getSuperclass()) ? get(type.getSuperclass()) : List.of());
-      for (Field field : type.getDeclaredFields()) {
-        if (!Modifier.isStatic(field.getModifiers()) && !field.getType().isPrimitive()) {
-          field.setAccessible(true);
-          fields.add(field);
+  private static final ClassValue<List<Field>> FIELDS =
+      new ClassValue<>() {
+        @Override
+        protected List<Field> computeValue(Class<?> type) {
+          List<Field> fields =
+              new ArrayList<>(
+                  isEngine(type.getSuperclass()) ? get(type.getSuperclass()) : List.of());
+          for (Field field : type.getDeclaredFields()) {
+            if (!Modifier.isStatic(field.getModifiers()) && !field.getType().isPrimitive()) {
+              field.setAccessible(true);
+              fields.add(field);
+            }
+          }
+          return fields;
         }
-      }
-      return fields;
-    }
-  };
+      };
 
   private Heap() {}
 
-  /** Returns the number of objects by the simple name of their class. Lambdas are followed, but not counted. */
+  /**
+   * Returns the number of objects by the simple name of their class. Lambdas are followed, but not
+   * counted.
+   */
   static SortedMap<String, Integer> count(Object root) {
     SortedMap<String, Integer> counts = new TreeMap<>();
     Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
@@ -50,7 +56,14 @@ final class Heap {
         found.addAll(map.keySet());
         found.addAll(map.values());
       } else if (next instanceof Collection<?> collection) {
-        counts.merge(ENTRIES, collection.size(), Integer::sum);
+        // Sets of members are bounded by the cluster.
+        counts.merge(
+            ENTRIES,
+            (int)
+                collection.stream()
+                    .filter(entry -> !(entry instanceof String id && Node.IDS.contains(id)))
+                    .count(),
+            Integer::sum);
         found.addAll(collection);
       } else if (isEngine(next.getClass())) {
         if (!next.getClass().isSynthetic()) {
@@ -64,7 +77,9 @@ final class Heap {
 
   private static boolean isEngine(Class<?> type) {
     String name = type.getName();
-    return name.startsWith("org.raftbroker.engine.") || name.startsWith("org.raftbroker.raft.") || name.startsWith(PatternIndex.class.getName());
+    return name.startsWith("org.raftbroker.engine.")
+        || name.startsWith("org.raftbroker.raft.")
+        || name.startsWith(PatternIndex.class.getName());
   }
 
   private static @Nullable Object read(Field field, Object owner) {

@@ -1,6 +1,5 @@
 package org.raftbroker.simulation;
 
-
 /** A broken promise whose cause is known. A simulation reports it and continues. */
 enum KnownDefect {
   /** A new leader waits 5 s for a worker to state its lease, however long the lease is. */

@@ -1,20 +1,23 @@
 package org.raftbroker.simulation;
 
 import static java.time.Duration.ofSeconds;
-import java.util.ArrayDeque;
-import java.util.concurrent.CompletableFuture;
-import java.time.Duration;
+
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /**
- * TCP between hosts. Each direction of a link can be cut: its data then waits, and arrives late unless the connection is reset. A connection delivers in order, and breaks when one of its processes dies.
+ * TCP between hosts. Each direction of a link can be cut: its data then waits, and arrives late
+ * unless the connection is reset. A connection delivers in order, and breaks when one of its
+ * processes dies.
  */
 final class Network {
   private static final Duration CALL_TIMEOUT = ofSeconds(4);
@@ -23,7 +26,9 @@ final class Network {
   private final Map<List<String>, Direction> directions = new LinkedHashMap<>();
   private final Set<Connection> connections = new LinkedHashSet<>();
 
-  Network(World world) { this.world = world; }
+  Network(World world) {
+    this.world = world;
+  }
 
   private final class Direction {
     final Queue<Runnable> waiting = new ArrayDeque<>();
@@ -45,22 +50,29 @@ final class Network {
     return directions.computeIfAbsent(List.of(from, to), hosts -> new Direction());
   }
 
-  boolean isOpen(String from, String to) { return direction(from, to).cuts == 0; }
+  boolean isOpen(String from, String to) {
+    return direction(from, to).cuts == 0;
+  }
 
   void cut(String from, String to, Duration duration) {
     Direction direction = direction(from, to);
     direction.cuts++;
-    world.after(duration, () -> {
-      direction.cuts--;
-      while (direction.cuts == 0 && !direction.waiting.isEmpty()) {
-        direction.send(direction.waiting.remove());
-      }
-    });
+    world.after(
+        duration,
+        () -> {
+          direction.cuts--;
+          while (direction.cuts == 0 && !direction.waiting.isEmpty()) {
+            direction.send(direction.waiting.remove());
+          }
+        });
   }
 
   /** Breaks all connections of a host, with the data that is on its way. */
   void reset(String host) {
-    connections.stream().filter(each -> each.client.host.equals(host) || each.server.host.equals(host)).toList().forEach(Connection::close);
+    connections.stream()
+        .filter(each -> each.client.host.equals(host) || each.server.host.equals(host))
+        .toList()
+        .forEach(Connection::close);
   }
 
   void kill(SimulatedProcess process) {
@@ -74,15 +86,27 @@ final class Network {
   }
 
   /** Calls another process. After a failure, the call may or may not have happened. */
-  <T> CompletableFuture<T> call(SimulatedProcess from, SimulatedProcess to, Supplier<CompletableFuture<T>> call) {
+  <T> CompletableFuture<T> call(
+      SimulatedProcess from, SimulatedProcess to, Supplier<CompletableFuture<T>> call) {
     CompletableFuture<T> response = new CompletableFuture<>();
-    Connection connection = new Connection(from, to, () -> response.completeExceptionally(new IOException("connection reset")));
-    connection.toServer(() -> {
-      var unused = call.get().whenComplete((result, failure) -> connection.toClient(() -> {
-        connections.remove(connection);
-        var unusedToo = failure == null ? response.complete(result) : response.completeExceptionally(failure);
-      }));
-    });
+    Connection connection =
+        new Connection(
+            from, to, () -> response.completeExceptionally(new IOException("connection reset")));
+    connection.toServer(
+        () -> {
+          var unused =
+              call.get()
+                  .whenComplete(
+                      (result, failure) ->
+                          connection.toClient(
+                              () -> {
+                                connections.remove(connection);
+                                var unusedToo =
+                                    failure == null
+                                        ? response.complete(result)
+                                        : response.completeExceptionally(failure);
+                              }));
+        });
     return from.main.within(CALL_TIMEOUT, response);
   }
 
@@ -104,11 +128,17 @@ final class Network {
       }
     }
 
-    void onEndAtServer(Runnable task) { onEndAtServer = task; }
+    void onEndAtServer(Runnable task) {
+      onEndAtServer = task;
+    }
 
-    void toServer(Runnable task) { send(client, server, whileOpen(task)); }
+    void toServer(Runnable task) {
+      send(client, server, whileOpen(task));
+    }
 
-    void toClient(Runnable task) { send(server, client, whileOpen(task)); }
+    void toClient(Runnable task) {
+      send(server, client, whileOpen(task));
+    }
 
     private Runnable whileOpen(Runnable task) {
       return () -> {

@@ -1,10 +1,11 @@
 package org.raftbroker.simulation;
 
 import static java.util.Objects.requireNonNull;
-import java.util.ArrayList;
+
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -26,10 +27,14 @@ final class Node implements InstantSource {
     this.process = new SimulatedProcess(cluster.world, id);
   }
 
-  SimulatedProcess process() { return process; }
+  SimulatedProcess process() {
+    return process;
+  }
 
   /** Returns the engine of the current or last process. */
-  Engine engine() { return requireNonNull(engine); }
+  Engine engine() {
+    return requireNonNull(engine);
+  }
 
   void start() {
     process = new SimulatedProcess(cluster.world, id);
@@ -38,7 +43,9 @@ final class Node implements InstantSource {
   }
 
   /** Makes the clock differ from the true time by this much. */
-  void setClock(Duration skew) { skewMillis = skew.toMillis(); }
+  void setClock(Duration skew) {
+    skewMillis = skew.toMillis();
+  }
 
   @Override
   public long millis() {
@@ -48,5 +55,7 @@ final class Node implements InstantSource {
   }
 
   @Override
-  public Instant instant() { return Instant.ofEpochMilli(millis()); }
+  public Instant instant() {
+    return Instant.ofEpochMilli(millis());
+  }
 }

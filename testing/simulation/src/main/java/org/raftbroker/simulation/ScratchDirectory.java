@@ -1,13 +1,16 @@
 package org.raftbroker.simulation;
 
-import java.util.Comparator;
-import java.nio.file.Files;
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.stream.Stream;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.stream.Stream;
 
-/** A directory for the stores of one simulation. In memory if possible, because a new store waits for several fsyncs. */
+/**
+ * A directory for the stores of one simulation. In memory if possible, because a new store waits
+ * for several fsyncs.
+ */
 final class ScratchDirectory implements AutoCloseable {
   private static final Path MEMORY = Path.of("/dev/shm");
 
@@ -15,7 +18,10 @@ final class ScratchDirectory implements AutoCloseable {
 
   ScratchDirectory() {
     try {
-      path = Files.isWritable(MEMORY) ? Files.createTempDirectory(MEMORY, "raftbroker-simulation") : Files.createTempDirectory("raftbroker-simulation");
+      path =
+          Files.isWritable(MEMORY)
+              ? Files.createTempDirectory(MEMORY, "raftbroker-simulation")
+              : Files.createTempDirectory("raftbroker-simulation");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

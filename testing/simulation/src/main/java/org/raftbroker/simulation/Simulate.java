@@ -1,14 +1,14 @@
 package org.raftbroker.simulation;
 
 import java.util.List;
-import java.util.stream.LongStream;
-import java.util.Optional;
-import java.util.stream.Stream;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /** The command {@code testing/simulate}. */
 public final class Simulate {
-  private static final String USAGE = """
+  private static final String USAGE =
+      """
       Usage: testing/simulate SEED          prints the trace of one seed, and its digest last
              testing/simulate FIRST LAST    runs these seeds on all processors, and lists those that fail
 
@@ -17,13 +17,16 @@ public final class Simulate {
   private Simulate() {}
 
   public static void main(String[] arguments) {
-    if (arguments.length < 1 || arguments.length > 2 || !Stream.of(arguments).allMatch(word -> word.matches("-?[0-9]{1,18}"))
+    if (arguments.length < 1
+        || arguments.length > 2
+        || !Stream.of(arguments).allMatch(word -> word.matches("-?[0-9]{1,18}"))
         || Long.parseLong(arguments[0]) > Long.parseLong(arguments[arguments.length - 1])) {
       System.err.println(USAGE);
       System.exit(List.of(arguments).equals(List.of("--help")) ? 0 : 2);
     }
     long first = Long.parseLong(arguments[0]);
-    boolean passed = arguments.length == 1 ? replay(first) : search(first, Long.parseLong(arguments[1]));
+    boolean passed =
+        arguments.length == 1 ? replay(first) : search(first, Long.parseLong(arguments[1]));
     System.exit(passed ? 0 : 1);
   }
 
@@ -32,36 +35,50 @@ public final class Simulate {
     if (result.failure() != null) {
       result.failure().printStackTrace(System.out);
     }
-    System.out.printf("seed %s %s; known defects: %s%n", seed, result.failure() == null ? "passed" : "FAILED", result.knownDefects());
+    System.out.printf(
+        "seed %s %s; known defects: %s%n",
+        seed, result.failure() == null ? "passed" : "FAILED", result.knownDefects());
     System.out.println(result.digest());
     return result.failure() == null;
   }
 
   private static boolean search(long first, long last) {
     long beginNanos = System.nanoTime();
-    List<Simulation.Result> notable = run(first, last).filter(result -> result.failure() != null || !result.knownDefects().isEmpty()).toList();
+    List<Simulation.Result> notable =
+        run(first, last)
+            .filter(result -> result.failure() != null || !result.knownDefects().isEmpty())
+            .toList();
     for (KnownDefect defect : KnownDefect.values()) {
-      List<Long> seeds = notable.stream().filter(result -> result.knownDefects().contains(defect)).map(Simulation.Result::seed).toList();
-      System.out.printf("known defect %s in %s seeds, first %s%n", defect, seeds.size(), seeds.subList(0, Math.min(10, seeds.size())));
+      List<Long> seeds =
+          notable.stream()
+              .filter(result -> result.knownDefects().contains(defect))
+              .map(Simulation.Result::seed)
+              .toList();
+      System.out.printf(
+          "known defect %s in %s seeds, first %s%n",
+          defect, seeds.size(), seeds.subList(0, Math.min(10, seeds.size())));
     }
     List<String> failures = failures(notable.stream());
     failures.forEach(System.out::println);
-    System.out.printf("%s seeds in %s s, %s failed%n", last - first + 1, TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beginNanos), failures.size());
+    System.out.printf(
+        "%s seeds in %s s, %s failed%n",
+        last - first + 1,
+        TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beginNanos),
+        failures.size());
     return failures.isEmpty();
   }
 
   /** Runs seeds on all processors, without their traces. */
   static Stream<Simulation.Result> run(long first, long last) {
-    return LongStream.rangeClosed(first, last).parallel().mapToObj(seed -> Simulation.run(seed, line -> {}));
+    return LongStream.rangeClosed(first, last)
+        .parallel()
+        .mapToObj(seed -> Simulation.run(seed, line -> {}));
   }
 
   static List<String> failures(Stream<Simulation.Result> results) {
-    return results.filter(result -> result.failure() != null).map(result -> "seed " + result.seed() + ": " + result.failure()).toList();
-  }
-
-  /** Returns the first failure among the seeds from 1 on; empty if they all pass. */
-  public static Optional<String> firstFailure(long lastSeed) {
-    return LongStream.rangeClosed(1, lastSeed).mapToObj(seed -> Simulation.run(seed, line -> {})).filter(result -> result.failure() != null)
-        .findFirst().map(result -> "seed " + result.seed() + ": " + result.failure());
+    return results
+        .filter(result -> result.failure() != null)
+        .map(result -> "seed " + result.seed() + ": " + result.failure())
+        .toList();
   }
 }

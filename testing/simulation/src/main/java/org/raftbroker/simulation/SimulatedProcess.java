@@ -1,11 +1,11 @@
 package org.raftbroker.simulation;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.Scheduler;
 
 /** One life of a program on a host. It can stand still and die, with all its threads. */
@@ -25,11 +25,17 @@ final class SimulatedProcess {
     this.originNanos = world.random.nextLong();
   }
 
-  boolean isAlive() { return alive; }
+  boolean isAlive() {
+    return alive;
+  }
 
-  boolean isRunning() { return alive && world.nanos() >= pausedUntilNanos; }
+  boolean isRunning() {
+    return alive && world.nanos() >= pausedUntilNanos;
+  }
 
-  void kill() { alive = false; }
+  void kill() {
+    alive = false;
+  }
 
   /** Stops all threads for a while, as a garbage collection does. */
   void pause(Duration duration) {
@@ -37,7 +43,9 @@ final class SimulatedProcess {
   }
 
   /** Returns how many tasks and timers wait. */
-  int tasks() { return tasks; }
+  int tasks() {
+    return tasks;
+  }
 
   /** Different schedulers overtake each other at random, and so do the threads of one. */
   private final class Threads implements Scheduler {
@@ -45,16 +53,24 @@ final class SimulatedProcess {
     private final Deque<Task> ready = new ArrayDeque<>();
     private boolean closed;
 
-    Threads(int count) { this.count = count; }
+    Threads(int count) {
+      this.count = count;
+    }
 
     @Override
-    public long nanoTime() { return originNanos + world.nanos(); }
+    public long nanoTime() {
+      return originNanos + world.nanos();
+    }
 
     @Override
-    public RandomGenerator random() { return world.random; }
+    public RandomGenerator random() {
+      return world.random;
+    }
 
     @Override
-    public void execute(Runnable task) { enqueue(new Task(task)); }
+    public void execute(Runnable task) {
+      enqueue(new Task(task));
+    }
 
     @Override
     public Timer schedule(Duration delay, Runnable task) {
@@ -91,10 +107,14 @@ final class SimulatedProcess {
     }
 
     @Override
-    public Scheduler fork(String name, int threads) { return new Threads(threads); }
+    public Scheduler fork(String name, int threads) {
+      return new Threads(threads);
+    }
 
     @Override
-    public void close() { closed = true; }
+    public void close() {
+      closed = true;
+    }
   }
 
   private final class Task implements Scheduler.Timer {

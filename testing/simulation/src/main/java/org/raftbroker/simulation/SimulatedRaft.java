@@ -1,36 +1,39 @@
 package org.raftbroker.simulation;
 
-import static java.util.Objects.requireNonNull;
 import static java.time.Duration.ofMillis;
-import static java.util.concurrent.CompletableFuture.failedFuture;
+import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
-import org.raftbroker.raft.apply.Applied;
-import org.raftbroker.raft.apply.Applier;
-import org.raftbroker.raft.ApplyListener;
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import org.raftbroker.message.BrokerException;
-import java.util.concurrent.CompletableFuture;
-import java.time.Duration;
-import org.raftbroker.raft.command.Entry;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
-import org.raftbroker.storage.Outcome;
 import java.util.Queue;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.Standing;
+import org.raftbroker.raft.apply.Applied;
+import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.Scheduler;
-import java.util.Set;
-import java.util.SortedMap;
-import org.raftbroker.raft.Standing;
-import org.raftbroker.raft.command.Submission;
-import java.util.concurrent.TimeUnit;
-import java.util.TreeMap;
 
 /**
- * The log of one shard, with the promises of Raft but not its protocol: one leader in a term, commits only with a majority, and a new leader has all committed entries. A replaced leader does not know it at first, and some of its entries are committed without its knowledge.
+ * The log of one shard, with the promises of Raft but not its protocol: one leader in a term,
+ * commits only with a majority, and a new leader has all committed entries. A replaced leader does
+ * not know it at first, and some of its entries are committed without its knowledge.
  */
 final class SimulatedRaft {
   private static final Duration HEARTBEAT = ofMillis(250);
@@ -47,7 +50,8 @@ final class SimulatedRaft {
   private long lastTerm;
   private long stalledUntilNanos;
 
-  private record Proposal(long timeMillis, List<Submission> submissions, CompletableFuture<List<Outcome>> outcomes) {}
+  private record Proposal(
+      long timeMillis, List<Submission> submissions, CompletableFuture<List<Outcome>> outcomes) {}
 
   SimulatedRaft(World world, Network network, Checker checker, int shard) {
     this.world = world;
@@ -113,13 +117,23 @@ final class SimulatedRaft {
         follow(term);
       } else if (!leads && silentNanos > ELECTION_NANOS && world.chance(0.5)) {
         forgetLeader();
-        replicas.stream().filter(voter -> reaches(voter) && !voter.leads && world.nanos() - voter.heardNanos > ELECTION_NANOS).findFirst().ifPresent(this::win);
+        replicas.stream()
+            .filter(
+                voter ->
+                    reaches(voter)
+                        && !voter.leads
+                        && world.nanos() - voter.heardNanos > ELECTION_NANOS)
+            .findFirst()
+            .ifPresent(this::win);
       }
     }
 
     private boolean reaches(Replica other) {
-      return other != this && node.process().isRunning() && other.node.process().isRunning()
-          && network.isOpen(node.id, other.node.id) && network.isOpen(other.node.id, node.id);
+      return other != this
+          && node.process().isRunning()
+          && other.node.process().isRunning()
+          && network.isOpen(node.id, other.node.id)
+          && network.isOpen(other.node.id, node.id);
     }
 
     private boolean hasMajority() {
@@ -130,7 +144,8 @@ final class SimulatedRaft {
       while (elected != null && !elected.uncommitted.isEmpty() && world.chance(0.6)) {
         Proposal survivor = elected.uncommitted.remove();
         elected.add(survivor);
-        elected.thread.schedule(world.between(1, 2_000), () -> survivor.outcomes.completeExceptionally(notLeading()));
+        elected.thread.schedule(
+            world.between(1, 2_000), () -> survivor.outcomes.completeExceptionally(notLeading()));
       }
       voter.follow(++lastTerm);
       voter.heardNanos = world.nanos();
@@ -139,21 +154,23 @@ final class SimulatedRaft {
       heardNanos = world.nanos();
       checker.elected(shard, node.id);
       long wonTerm = term;
-      thread.execute(() -> {
-        if (term == wonTerm) {
-          applyUpTo(committed.size());
-          leads = true;
-          leaderId = node.id;
-          sendHeartbeats();
-        }
-      });
+      thread.execute(
+          () -> {
+            if (term == wonTerm) {
+              applyUpTo(committed.size());
+              leads = true;
+              leaderId = node.id;
+              sendHeartbeats();
+            }
+          });
     }
 
     private void follow(long newTerm) {
       term = newTerm;
       leads = false;
       forgetLeader();
-      uncommitted.forEach(lost -> thread.execute(() -> lost.outcomes.completeExceptionally(notLeading())));
+      uncommitted.forEach(
+          lost -> thread.execute(() -> lost.outcomes.completeExceptionally(notLeading())));
       uncommitted.clear();
     }
 
@@ -208,7 +225,8 @@ final class SimulatedRaft {
     }
 
     private void add(Proposal proposal) {
-      committed.add(new Entry(term, committed.size() + 1, proposal.timeMillis, proposal.submissions));
+      committed.add(
+          new Entry(term, committed.size() + 1, proposal.timeMillis, proposal.submissions));
     }
 
     private void applyUpTo(int index) {
@@ -219,7 +237,8 @@ final class SimulatedRaft {
           outcomes.add(applied.outcomes());
           checker.committed(shard, applied.changes());
         }
-        Violation.unless(outcomes.get(done).equals(applied.outcomes()), "replicas differ", node.id, done + 1);
+        Violation.unless(
+            outcomes.get(done).equals(applied.outcomes()), "replicas differ", node.id, done + 1);
         listener.onApplied(shard, applied.changes().messages());
       }
       while (!awaited.isEmpty() && awaited.firstKey() <= index) {
@@ -227,17 +246,25 @@ final class SimulatedRaft {
       }
     }
 
-    private IllegalStateException notLeading() { return new IllegalStateException(node.id + " does not lead"); }
+    private IllegalStateException notLeading() {
+      return new IllegalStateException(node.id + " does not lead");
+    }
 
     @Override
-    public boolean leads() { return leads; }
+    public boolean leads() {
+      return leads;
+    }
 
     @Override
-    public @Nullable String leaderId() { return leaderId; }
+    public @Nullable String leaderId() {
+      return leaderId;
+    }
 
     @Override
     public long leaderlessMillis() {
-      return leaderId == null ? TimeUnit.NANOSECONDS.toMillis(world.nanos() - leaderlessSinceNanos) : 0;
+      return leaderId == null
+          ? TimeUnit.NANOSECONDS.toMillis(world.nanos() - leaderlessSinceNanos)
+          : 0;
     }
 
     @Override
@@ -247,26 +274,40 @@ final class SimulatedRaft {
 
     @Override
     public CompletableFuture<Void> applied(long index) {
-      return index <= store.appliedIndex() ? completedFuture(null) : awaited.computeIfAbsent(index, absent -> new CompletableFuture<>());
+      return index <= store.appliedIndex()
+          ? completedFuture(null)
+          : awaited.computeIfAbsent(index, absent -> new CompletableFuture<>());
     }
 
     @Override
-    public @Nullable String problem() { return null; }
+    public @Nullable String problem() {
+      return null;
+    }
 
     @Override
-    public boolean serves() { return true; }
+    public boolean serves() {
+      return true;
+    }
 
     @Override
-    public ReplicaStatus status() { return ReplicaStatus.absent(shard, leaderId); }
+    public ReplicaStatus status() {
+      return ReplicaStatus.absent(shard, leaderId);
+    }
 
     @Override
-    public @Nullable String impairment() { return null; }
+    public @Nullable String impairment() {
+      return null;
+    }
 
     @Override
-    public @Nullable BrokerException diskFull() { return null; }
+    public @Nullable BrokerException diskFull() {
+      return null;
+    }
 
     @Override
-    public boolean isNearlyFull() { return false; }
+    public boolean isNearlyFull() {
+      return false;
+    }
 
     @Override
     public CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {

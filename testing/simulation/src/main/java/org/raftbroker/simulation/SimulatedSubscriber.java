@@ -1,20 +1,24 @@
 package org.raftbroker.simulation;
 
 import static java.time.Duration.ofMillis;
-import org.raftbroker.message.BrokerException;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
+
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.raftbroker.message.MessageFrame;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 
-/** Reads one subject or a pattern from the earliest message on, slowly at times, and resumes at another node when its stream ends. */
+/**
+ * Reads one subject or a pattern from the earliest message on, slowly at times, and resumes at
+ * another node when its stream ends.
+ */
 final class SimulatedSubscriber {
   final SimulatedProcess process;
 
@@ -31,19 +35,36 @@ final class SimulatedSubscriber {
     this.isPattern = subjects.contains(">");
   }
 
-  void connect() { new Call(cluster.anyEngine()).open(start); }
+  void connect() {
+    new Call(cluster.anyEngine()).open(start);
+  }
 
   /** Returns the subjects of which it lacks messages. */
   List<String> behind() {
     return cluster.checker.subjects().stream()
-        .filter(subject -> wanted.matches(new Subject(subject)) && cluster.checker.hasMessageAfter(subject, lastIds.getOrDefault(subject, 0L))).toList();
+        .filter(
+            subject ->
+                wanted.matches(new Subject(subject))
+                    && cluster.checker.hasMessageAfter(subject, lastIds.getOrDefault(subject, 0L)))
+        .toList();
   }
 
   private void receive(StoredMessage message) {
     cluster.world.trace(process.host, "receives", message.subject(), message.id());
-    cluster.checker.received(message, lastIds.getOrDefault(message.subject().name(), 0L));
-    lastIds.put(message.subject().name(), message.id());
-    start = isPattern ? new Start.FromPosition(MessageFrame.decode(message.frame()).getPosition()) : new Start.FromId(message.id() + 1);
+    String subject = message.subject().name();
+    long lastId = lastIds.getOrDefault(subject, 0L);
+    // The contract allows this repeat for a position that has left the journal.
+    if (!(isPattern
+        && cluster.hasShortJournal
+        && message.id() <= lastId
+        && cluster.checker.haveSameTime(subject, message.id(), lastId))) {
+      cluster.checker.received(message, lastId);
+      lastIds.put(subject, message.id());
+    }
+    start =
+        isPattern
+            ? new Start.FromPosition(MessageFrame.decode(message.frame()).getPosition())
+            : new Start.FromId(message.id() + 1);
   }
 
   /** One {@code Subscribe} call, with the node's end of it. */
@@ -55,23 +76,39 @@ final class SimulatedSubscriber {
 
     Call(Engine engine) {
       this.engine = engine;
-      this.connection = cluster.network.new Connection(process, engine.process, () -> process.main.schedule(ofMillis(300), SimulatedSubscriber.this::connect));
+      this.connection =
+          cluster.network
+          .new Connection(
+              process,
+              engine.process,
+              () -> process.main.schedule(ofMillis(300), SimulatedSubscriber.this::connect));
     }
 
     void open(Start from) {
-      connection.toServer(() -> {
-        CompletableFuture<Runnable> cancel = isPattern
-            ? engine.patterns.subscribe(wanted, from, false, this).thenApply(each -> begin(each::onReady, each::cancel))
-            : engine.delivery.subscribe(new Subject(wanted.toString()), from, false, this).thenApply(each -> begin(each::onReady, each::cancel));
-        connection.onEndAtServer(() -> {
-          var unused = cancel.thenAccept(Runnable::run);
-        });
-        var unused = cancel.whenComplete((begun, failure) -> {
-          if (failure != null) {
-            connection.close();
-          }
-        });
-      });
+      connection.toServer(
+          () -> {
+            CompletableFuture<Runnable> cancel =
+                isPattern
+                    ? engine
+                        .patterns
+                        .subscribe(wanted, from, false, this)
+                        .thenApply(each -> begin(each::onReady, each::cancel))
+                    : engine
+                        .delivery
+                        .subscribe(new Subject(wanted.toString()), from, false, this)
+                        .thenApply(each -> begin(each::onReady, each::cancel));
+            connection.onEndAtServer(
+                () -> {
+                  var unused = cancel.thenAccept(Runnable::run);
+                });
+            var unused =
+                cancel.whenComplete(
+                    (begun, failure) -> {
+                      if (failure != null) {
+                        connection.close();
+                      }
+                    });
+          });
     }
 
     private Runnable begin(Runnable resume, Runnable cancel) {
@@ -85,24 +122,34 @@ final class SimulatedSubscriber {
       connection.toClient(() -> receive(message));
       if (cluster.world.chance(0.05)) {
         ready = false;
-        engine.process.main.schedule(cluster.world.between(1, 500), () -> {
-          ready = true;
-          onReady.run();
-        });
+        engine.process.main.schedule(
+            cluster.world.between(1, 500),
+            () -> {
+              ready = true;
+              onReady.run();
+            });
       }
     }
 
     @Override
-    public Executor executor() { return engine.process.main; }
+    public Executor executor() {
+      return engine.process.main;
+    }
 
     @Override
-    public String client() { return process.host; }
+    public String client() {
+      return process.host;
+    }
 
     @Override
-    public boolean isReady() { return ready; }
+    public boolean isReady() {
+      return ready;
+    }
 
     @Override
-    public boolean hasRoomFor(StoredMessage message) { return true; }
+    public boolean hasRoomFor(StoredMessage message) {
+      return true;
+    }
 
     @Override
     public void sendBroadcast(byte[] frame) {}
@@ -114,6 +161,8 @@ final class SimulatedSubscriber {
     public void flush() {}
 
     @Override
-    public void end(BrokerException reason) { connection.toClient(connection::close); }
+    public void end(BrokerException reason) {
+      connection.toClient(connection::close);
+    }
   }
 }

@@ -1,34 +1,38 @@
 package org.raftbroker.simulation;
 
-import static java.util.Objects.requireNonNull;
-import static java.time.Duration.ofSeconds;
 import static java.time.Duration.ofMillis;
-import java.util.ArrayDeque;
-import java.util.function.BooleanSupplier;
-import org.raftbroker.message.BrokerException;
-import org.raftbroker.proto.ConsumeResponse;
-import java.util.function.Consumer;
-import java.util.Deque;
-import org.raftbroker.proto.peer.DispatchedBatch;
-import org.raftbroker.proto.peer.DispatchedMessage;
+import static java.time.Duration.ofSeconds;
+import static java.util.Objects.requireNonNull;
+
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashSet;
-import org.raftbroker.proto.Lease;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.raftbroker.message.MessageFrame;
-import org.jspecify.annotations.Nullable;
 import java.util.Queue;
-import org.raftbroker.engine.queue.Relay;
 import java.util.Set;
-import org.raftbroker.proto.peer.SettleStatus;
-import org.raftbroker.proto.Settlement;
-import java.util.stream.Stream;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.Relay;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.proto.ConsumeResponse;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
+import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.DispatchedMessage;
+import org.raftbroker.proto.peer.SettleStatus;
 
-/** One process of a worker. It follows broker.proto as the client libraries do, and its handlers fail, delay and hang. */
+/**
+ * One process of a worker. It follows broker.proto as the client libraries do, and its handlers
+ * fail, delay and hang.
+ */
 final class SimulatedWorker {
   /** A message with this body prefix fails in every attempt. */
   static final String POISON = "poison";
@@ -56,12 +60,22 @@ final class SimulatedWorker {
     this.hasFaults = hasFaults;
     this.process = new SimulatedProcess(world, host);
     long session = world.random.nextLong() | 1;
-    this.identity = Worker.newBuilder().setGroup(group).setName(host + "/" + (session & 0xff)).setSession(session).setConcurrency(world.anyOf(List.of(1, 2, 8))).build();
+    this.identity =
+        Worker.newBuilder()
+            .setGroup(group)
+            .setName(host + "/" + (session & 0xff))
+            .setSession(session)
+            .setConcurrency(world.anyOf(List.of(1, 2, 8)))
+            .build();
   }
 
-  void start() { process.main.every(Duration.ZERO, ofMillis(500), this::reconnectIfSilent); }
+  void start() {
+    process.main.every(Duration.ZERO, ofMillis(500), this::reconnectIfSilent);
+  }
 
-  boolean hangs() { return hangs; }
+  boolean hangs() {
+    return hangs;
+  }
 
   void kill() {
     world.trace(identity.getName(), "dies");
@@ -89,28 +103,40 @@ final class SimulatedWorker {
       call.connection.close();
     }
     Worker.Builder stated = identity.toBuilder().setReconnects(reconnects++);
-    Stream.concat(unanswered.keySet().stream(), batches.values().stream().flatMap(Deque::stream).map(DispatchedMessage::getLease))
-        .filter(lease -> !lost.contains(lease.getToken())).forEach(stated::addHeld);
+    Stream.concat(
+            unanswered.keySet().stream(),
+            batches.values().stream().flatMap(Deque::stream).map(DispatchedMessage::getLease))
+        .filter(lease -> !lost.contains(lease.getToken()))
+        .forEach(stated::addHeld);
     heardNanos = world.nanos();
     call = new Call(cluster.anyEngine(), stated.build());
     List<Settlement> again = List.copyOf(unanswered.values());
     call.send(relay -> relay.settle(again));
   }
 
-  private void receive(List<DispatchedBatch> received, List<Relay.Result> results, ConsumeResponse rest) {
+  private void receive(
+      List<DispatchedBatch> received, List<Relay.Result> results, ConsumeResponse rest) {
     heardNanos = world.nanos();
     lost.addAll(rest.getLostList());
     for (Relay.Result result : results) {
       Settlement settlement = unanswered.remove(result.lease());
-      Violation.unless(settlement != null, "a worker gets a result that it did not ask for", identity.getName());
-      world.trace(identity.getName(), "learns", result.lease().getSubject(), result.lease().getId(), result.status());
+      Violation.unless(
+          settlement != null, "a worker gets a result that it did not ask for", identity.getName());
+      world.trace(
+          identity.getName(),
+          "learns",
+          result.lease().getSubject(),
+          result.lease().getId(),
+          result.status());
       if (result.status() == SettleStatus.SETTLED) {
         cluster.checker.confirmed(identity.getGroup(), requireNonNull(settlement));
       }
     }
     for (DispatchedBatch batch : received) {
       var messages = new ArrayDeque<>(batch.getMessagesList());
-      messages.forEach(message -> cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
+      messages.forEach(
+          message ->
+              cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
       batches.put(messages.element().getLease().getToken(), messages);
       handle(messages);
     }
@@ -120,9 +146,13 @@ final class SimulatedWorker {
     Lease lease = batch.element().getLease();
     cluster.checker.beginning(identity.getGroup(), lease);
     double fate = hasFaults.getAsBoolean() ? world.random.nextDouble() : 1;
-    Settlement.Builder settlement = Settlement.newBuilder().setLease(lease).setAction(Settlement.Action.ACK);
-    Duration work = world.between(0, fate < 0.1 ? 4_000 : 30);
-    if (MessageFrame.decode(batch.element().getMessage().toByteArray()).getBody().toStringUtf8().startsWith(POISON)) {
+    Settlement.Builder settlement =
+        Settlement.newBuilder().setLease(lease).setAction(Settlement.Action.ACK);
+    Duration work = world.between(0, fate < 0.04 ? 12_000 : fate < 0.1 ? 2_000 : 30);
+    if (MessageFrame.decode(batch.element().getMessage().toByteArray())
+        .getBody()
+        .toStringUtf8()
+        .startsWith(POISON)) {
       settlement.setAction(Settlement.Action.RETRY).setReason("it is poison");
     } else if (fate < 0.005) {
       world.trace(identity.getName(), "hangs");
@@ -148,16 +178,22 @@ final class SimulatedWorker {
     cluster.checker.settling(identity.getGroup(), settlement);
     unanswered.put(lease, settlement);
     send(settlement);
-    if (batch.isEmpty() || settlement.getAction() != Settlement.Action.ACK || lost.contains(lease.getToken())) {
+    if (batch.isEmpty()
+        || settlement.getAction() != Settlement.Action.ACK
+        || lost.contains(lease.getToken())) {
       batches.remove(lease.getToken());
     } else {
-      batch.forEach(message -> cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
+      batch.forEach(
+          message ->
+              cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
       handle(batch);
     }
   }
 
   private void letGo(Deque<DispatchedMessage> batch) {
-    batch.forEach(message -> cluster.checker.lettingGo(identity.getGroup(), identity.getName(), message.getLease()));
+    batch.forEach(
+        message ->
+            cluster.checker.lettingGo(identity.getGroup(), identity.getName(), message.getLease()));
   }
 
   private void send(Settlement settlement) {
@@ -176,31 +212,49 @@ final class SimulatedWorker {
     private boolean ended;
 
     Call(Engine engine, Worker stated) {
-      connection = cluster.network.new Connection(process, engine.process, () -> call = call == this ? null : call);
-      connection.onEndAtServer(() -> {
-        ended = true;
-        if (relay != null) {
-          relay.close();
-        }
-      });
-      connection.toServer(() -> {
-        var unused = engine.groups.get(stated.getGroup()).whenComplete((group, failure) -> engine.process.main.execute(() -> {
-          if (group == null) {
-            end(null);
-          } else if (!ended) {
-            relay = new Relay(engine.observedLeaders(), engine.process.main, stated, group.id(), this);
-            relay.start();
-            pass();
-          }
-        }));
-      });
+      connection =
+          cluster.network
+          .new Connection(process, engine.process, () -> call = call == this ? null : call);
+      connection.onEndAtServer(
+          () -> {
+            ended = true;
+            if (relay != null) {
+              relay.close();
+            }
+          });
+      connection.toServer(
+          () -> {
+            var unused =
+                engine
+                    .groups
+                    .get(stated.getGroup())
+                    .whenComplete(
+                        (group, failure) ->
+                            engine.process.main.execute(
+                                () -> {
+                                  if (group == null) {
+                                    end(null);
+                                  } else if (!ended) {
+                                    relay =
+                                        new Relay(
+                                            engine.observedLeaders(),
+                                            engine.process.main,
+                                            stated,
+                                            group.id(),
+                                            this);
+                                    relay.start();
+                                    pass();
+                                  }
+                                }));
+          });
     }
 
     void send(Consumer<Relay> request) {
-      connection.toServer(() -> {
-        requests.add(request);
-        pass();
-      });
+      connection.toServer(
+          () -> {
+            requests.add(request);
+            pass();
+          });
     }
 
     private void pass() {
@@ -210,7 +264,9 @@ final class SimulatedWorker {
     }
 
     @Override
-    public boolean isReady() { return true; }
+    public boolean isReady() {
+      return true;
+    }
 
     @Override
     public void send(List<DispatchedBatch> sent, List<Relay.Result> results, ConsumeResponse rest) {

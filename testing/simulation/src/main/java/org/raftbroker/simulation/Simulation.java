@@ -1,13 +1,14 @@
 package org.raftbroker.simulation;
 
-import static java.util.Objects.requireNonNull;
-import static java.time.Duration.ofSeconds;
 import static java.time.Duration.ofMillis;
-import java.util.function.Consumer;
+import static java.time.Duration.ofSeconds;
+import static java.util.Objects.requireNonNull;
+
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** One seed: a cluster starts, works under faults, recovers, finishes its work and becomes idle. */
 final class Simulation {
@@ -19,7 +20,10 @@ final class Simulation {
   /** A leader keeps a group without workers for a minute. */
   private static final Duration IDLE = ofSeconds(70);
 
-  /** For two groups, at a leader of two shards: 64 wait for a time, and three times as many for a worker. */
+  /**
+   * For two groups, at a leader of two shards: 64 wait for a time, and three times as many for a
+   * worker.
+   */
   private static final int MAX_SUBJECTS = 2 * 4 * 64;
 
   /**
@@ -27,7 +31,8 @@ final class Simulation {
    *
    * @param failure null if every promise held, except for the known defects
    */
-  record Result(long seed, String digest, Set<KnownDefect> knownDefects, @Nullable Throwable failure) {}
+  record Result(
+      long seed, String digest, Set<KnownDefect> knownDefects, @Nullable Throwable failure) {}
 
   private final World world;
   private final Cluster cluster;
@@ -42,7 +47,8 @@ final class Simulation {
   /** Runs a seed on the calling thread, and passes on each line of its trace. */
   static Result run(long seed, Consumer<String> trace) {
     World world = new World(seed, trace);
-    try (ScratchDirectory directory = new ScratchDirectory(); Cluster cluster = new Cluster(world, directory.path)) {
+    try (ScratchDirectory directory = new ScratchDirectory();
+        Cluster cluster = new Cluster(world, directory.path)) {
       Throwable failure = null;
       try {
         new Simulation(cluster).run();
@@ -98,24 +104,40 @@ final class Simulation {
   private void checkBounds() {
     for (Node node : cluster.nodes) {
       SortedMap<String, Integer> objects = Heap.count(node.engine().parts());
-      int subjects = objects.getOrDefault("OrderedLane", 0) + objects.getOrDefault("UnorderedLane", 0);
-      Violation.unless(subjects <= MAX_SUBJECTS, "too many subjects are in memory", node.id, subjects);
+      int subjects =
+          objects.getOrDefault("OrderedQueue", 0) + objects.getOrDefault("UnorderedQueue", 0);
+      Violation.unless(
+          subjects <= MAX_SUBJECTS, "too many subjects are in memory", node.id, subjects);
     }
   }
 
   private void checkNothingIsLeft(SortedMap<String, Integer> idle) {
-    memory().forEach((what, count) -> Violation.unless(count <= idle.getOrDefault(what, 0), "memory is not freed", what, count, "before the work", idle.get(what)));
+    memory()
+        .forEach(
+            (what, count) ->
+                Violation.unless(
+                    count <= idle.getOrDefault(what, 0),
+                    "memory is not freed",
+                    what,
+                    count,
+                    "before the work",
+                    idle.get(what)));
   }
 
-  /** Counts the objects and the timers of all nodes. Takes the least of a few moments, because idle nodes work, too. */
+  /**
+   * Counts the objects and the timers of all nodes. Takes the least of a few moments, because idle
+   * nodes work, too.
+   */
   private SortedMap<String, Integer> memory() {
     SortedMap<String, Integer> least = null;
     for (int moment = 0; moment < 3; moment++) {
       world.run(ofMillis(130));
-      SortedMap<String, Integer> now = Heap.count(cluster.nodes.stream().map(node -> node.engine().parts()).toList());
+      SortedMap<String, Integer> now =
+          Heap.count(cluster.nodes.stream().map(node -> node.engine().parts()).toList());
       now.put("timers", cluster.nodes.stream().mapToInt(node -> node.process().tasks()).sum());
       SortedMap<String, Integer> before = least;
-      now.replaceAll((what, count) -> before == null ? count : Math.min(count, before.getOrDefault(what, 0)));
+      now.replaceAll(
+          (what, count) -> before == null ? count : Math.min(count, before.getOrDefault(what, 0)));
       least = now;
     }
     return requireNonNull(least);

@@ -6,7 +6,9 @@ import java.util.Arrays;
 final class Violation extends AssertionError {
   private static final long serialVersionUID = 1;
 
-  Violation(String promise, Object... details) { super(promise + ": " + Arrays.toString(details)); }
+  Violation(String promise, Object... details) {
+    super(promise + ": " + Arrays.toString(details));
+  }
 
   static void unless(boolean holds, String promise, Object... details) {
     if (!holds) {

@@ -2,19 +2,23 @@ package org.raftbroker.simulation;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.time.Duration.ofMillis;
-import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
+
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
-/** The time, the randomness and the trace of one simulation. Runs events in the order of their times. */
+/**
+ * The time, the randomness and the trace of one simulation. Runs events in the order of their
+ * times.
+ */
 final class World {
   /** The same in every run, because times reach the trace. */
   private static final long START_MILLIS = 1_800_000_000_000L;
@@ -30,7 +34,9 @@ final class World {
   private record Event(long nanos, long sequence, Runnable task) implements Comparable<Event> {
     @Override
     public int compareTo(Event other) {
-      return nanos == other.nanos ? Long.compare(sequence, other.sequence) : Long.compare(nanos, other.nanos);
+      return nanos == other.nanos
+          ? Long.compare(sequence, other.sequence)
+          : Long.compare(nanos, other.nanos);
     }
   }
 
@@ -46,17 +52,23 @@ final class World {
   }
 
   /** Returns the nanoseconds since the start. */
-  long nanos() { return nanos; }
+  long nanos() {
+    return nanos;
+  }
 
   /** Returns the true time, in milliseconds since the Unix epoch. */
-  long millis() { return START_MILLIS + TimeUnit.NANOSECONDS.toMillis(nanos); }
+  long millis() {
+    return START_MILLIS + TimeUnit.NANOSECONDS.toMillis(nanos);
+  }
 
   /** Runs a task at a time that is not past. Tasks of the same time run in call order. */
   void at(long dueNanos, Runnable task) {
     events.add(new Event(dueNanos, sequence++, task));
   }
 
-  void after(Duration delay, Runnable task) { at(nanos + delay.toNanos(), task); }
+  void after(Duration delay, Runnable task) {
+    at(nanos + delay.toNanos(), task);
+  }
 
   /** Runs the events of this much time. */
   void run(Duration duration) {
@@ -81,14 +93,19 @@ final class World {
     return true;
   }
 
-  boolean chance(double probability) { return random.nextDouble() < probability; }
+  boolean chance(double probability) {
+    return random.nextDouble() < probability;
+  }
 
   /** Returns a random duration between two numbers of milliseconds. */
   Duration between(double minMillis, double maxMillis) {
-    return Duration.ofNanos((long) (1e6 * (minMillis + random.nextDouble() * (maxMillis - minMillis))));
+    return Duration.ofNanos(
+        (long) (1e6 * (minMillis + random.nextDouble() * (maxMillis - minMillis))));
   }
 
-  <T> T anyOf(List<T> choices) { return choices.get(random.nextInt(choices.size())); }
+  <T> T anyOf(List<T> choices) {
+    return choices.get(random.nextInt(choices.size()));
+  }
 
   /** Adds a line to the trace. The text of each word must follow from the seed alone. */
   void trace(Object... words) {
@@ -102,5 +119,7 @@ final class World {
   }
 
   /** Ends the trace, and returns its SHA-256. */
-  String digest() { return HexFormat.of().formatHex(digest.digest()); }
+  String digest() {
+    return HexFormat.of().formatHex(digest.digest());
+  }
 }

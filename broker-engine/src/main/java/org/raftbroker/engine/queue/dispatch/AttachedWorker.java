@@ -1,10 +1,10 @@
 package org.raftbroker.engine.queue.dispatch;
 
 import java.util.ArrayDeque;
-import java.util.Collection;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +22,7 @@ import org.raftbroker.proto.peer.DispatchedBatch;
  */
 final class AttachedWorker {
   /**
-   * Most bytes of runs that the worker's connection has not accepted yet. Leases of more would
+   * Most bytes of batches that the worker's connection has not accepted yet. Leases of more would
    * expire on the way.
    */
   private static final long MAX_UNREAD_BYTES = 512 * 1024;
@@ -38,13 +38,14 @@ final class AttachedWorker {
 
   private final Attach attach;
 
-  // Null once it is closed. Its runs may outlive the link by hours, but the link's call must not.
+  // Null once it is closed. Its batches may outlive the link by hours, but the link's call must
+  // not.
   private @Nullable Consumer<DispatchResponse> link;
 
-  /** By token; includes those that have expired, until the worker shows that it is alive. */
-  private final Map<Long, HeldRun> runs = new LinkedHashMap<>();
+  /** Of its batches; includes those that have expired, until the worker shows that it is alive. */
+  private final Set<Long> tokens = new LinkedHashSet<>();
 
-  private final Queue<Verdicts> unanswered = new ArrayDeque<>();
+  private final Queue<SettleResults> unanswered = new ArrayDeque<>();
   private DispatchResponse.@Nullable Builder frame;
   private long unreadBytes;
   private long sentNanos;
@@ -53,21 +54,20 @@ final class AttachedWorker {
   private boolean draining;
   private boolean leaving;
 
-  /** Messages in its runs. */
-  int messages;
-
-  /** Whether it was told of work and has not answered yet. */
-  boolean isAsked;
-
-  /** Whether it is in the line of workers with room. */
-  boolean isInLine;
+  private int messages;
+  // It was told of work and has not answered yet.
+  private boolean isAsked;
 
   AttachedWorker(Attach attach, Consumer<DispatchResponse> link) {
     this.attach = attach.toBuilder().setWorker(attach.getWorker().toBuilder().clearHeld()).build();
     this.link = link;
   }
 
-  Worker worker() {
+  long session() {
+    return worker().getSession();
+  }
+
+  private Worker worker() {
     return attach.getWorker();
   }
 
@@ -81,8 +81,8 @@ final class AttachedWorker {
     return streams > 0 || (streams == 0 && attach.getAttempt() > other.attach.getAttempt());
   }
 
-  Collection<HeldRun> runs() {
-    return runs.values();
+  Set<Long> tokens() {
+    return Collections.unmodifiableSet(tokens);
   }
 
   boolean isClosed() {
@@ -94,7 +94,8 @@ final class AttachedWorker {
   }
 
   boolean hasRoom() {
-    return accepts() && (attach.getBorrows() ? lent > 0 : runs.size() < worker().getConcurrency());
+    return accepts()
+        && (attach.getBorrows() ? lent > 0 : tokens.size() < worker().getConcurrency());
   }
 
   /** Records everything of a request but its settlements. */
@@ -106,17 +107,15 @@ final class AttachedWorker {
     draining |= request.getDrain() || leaving;
   }
 
-  void hold(HeldRun run) {
-    run.worker = this;
-    runs.put(run.token, run);
-    messages += run.leases.size();
+  /** Takes a slot for a batch. */
+  void hold(long token, int messageCount) {
+    tokens.add(token);
+    messages += messageCount;
   }
 
-  /** Passes a run to a newer link of the same worker. */
-  void handOver(HeldRun run, AttachedWorker to) {
-    runs.remove(run.token);
-    messages -= run.leases.size();
-    to.hold(run);
+  /** Records that one of its leases has ended. */
+  void dropLease() {
+    messages--;
   }
 
   /**
@@ -128,17 +127,16 @@ final class AttachedWorker {
         : unreadBytes;
   }
 
-  void send(HeldRun run, DispatchedBatch content, long nowNanos) {
+  void send(DispatchedBatch content, long nowNanos) {
     sentNanos = nowNanos;
-    hold(run);
     frame().addBatches(content);
     unreadBytes += content.getSerializedSize();
     lent -= attach.getBorrows() ? 1 : 0;
   }
 
-  /** Frees the slot of a run. */
+  /** Frees the slot of a batch. */
   void ended(long token) {
-    runs.remove(token);
+    tokens.remove(token);
     frame().addEnded(token);
   }
 
@@ -150,8 +148,8 @@ final class AttachedWorker {
     frame().setStatus(status);
   }
 
-  void expect(Verdicts verdicts) {
-    unanswered.add(verdicts);
+  void expect(SettleResults results) {
+    unanswered.add(results);
   }
 
   /**
@@ -166,6 +164,18 @@ final class AttachedWorker {
     isAsked = true;
     frame().setHasWork(true);
     return true;
+  }
+
+  boolean isAsked() {
+    return isAsked;
+  }
+
+  /**
+   * Stops waiting for the answer to {@link #offerWork}: a silent node must not keep work from other
+   * workers.
+   */
+  void stopAwaitingSlots() {
+    isAsked = false;
   }
 
   /** Returns the lent slots, so that other shards can use them. */

@@ -1,14 +1,10 @@
 package org.raftbroker.engine.queue.dispatch;
 
-import static java.util.concurrent.CompletableFuture.completedFuture;
-
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
@@ -20,90 +16,61 @@ import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.Standing;
-import org.raftbroker.raft.command.Command;
-import org.raftbroker.storage.Outcome;
-import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.Scheduler;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Serves the groups of one shard while this node leads it. One thread owns all its state, and reads
  * the store. Public methods are for any thread and never block.
  */
 public final class Dispatcher {
-  private static final Logger log = LoggerFactory.getLogger(Dispatcher.class);
+  /** A term should begin soon after the election, because its grace period starts then. */
+  private static final Duration LEADERSHIP_PERIOD = Duration.ofMillis(500);
 
-  /** The accuracy of leases and delays, and the longest wait of a step for others. */
-  static final long TICK_MILLIS = 50;
+  private final ReplicatedShard shard;
+  private final InstantSource clock;
+  private final long heapBytes;
+  private final BacklogCounter counter;
+  private final Scheduler thread;
 
-  /** Without groups to serve, it only has to notice when it begins to lead. */
-  private static final long IDLE_TICK_MILLIS = 500;
-
-  /** A tick that is later than this shows that the process or this thread stood still. */
-  private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  final ReplicatedShard shard;
-  final InstantSource clock;
-  final Census census;
-  final int maxLanes;
-
-  final Scheduler thread;
-  private final AtomicBoolean readsJournal = new AtomicBoolean();
-  private volatile boolean follows;
-  private volatile Map<String, GroupState> states = Map.of();
-
-  // Only touched on the thread.
-  private @Nullable Reign reign;
-  private CompletableFuture<?> lastProposal = completedFuture(null);
-  private long tickNanos;
-  private long ticks;
+  // Those of the current or last term. Only written on the thread.
+  private volatile @Nullable GroupQueues queues;
 
   /**
    * Starts nothing yet.
    *
    * @param clock the time of the cluster, for delays
-   * @param maxLanes about how many subjects, and how many leases, all groups together keep in
-   *     memory
+   * @param scheduler for long counts, and the parent of its own thread
+   * @param heapBytes about how much the subjects and leases of all groups take together
    */
-  public Dispatcher(
-      ReplicatedShard shard,
-      InstantSource clock,
-      Scheduler scheduler,
-      int maxLanes,
-      Scheduler censusThreads) {
+  Dispatcher(ReplicatedShard shard, InstantSource clock, Scheduler scheduler, long heapBytes) {
     this.shard = shard;
     this.clock = clock;
-    this.maxLanes = maxLanes;
-    this.census = new Census(shard, clock, censusThreads);
+    this.heapBytes = heapBytes;
+    this.counter = new BacklogCounter(shard, clock, scheduler);
     this.thread = scheduler.fork("dispatch-" + shard.number(), 1);
   }
 
-  public void start() {
-    execute(this::startTicking);
-    census.start();
+  void start() {
+    thread.every(Duration.ZERO, LEADERSHIP_PERIOD, this::current);
+    counter.start();
   }
 
   /** Ends all links, and then the thread. */
-  public void close() {
-    execute(
+  void close() {
+    thread.execute(
         () -> {
-          resign("this node is stopping");
+          if (queues != null) {
+            queues.term.end("this node is stopping");
+          }
           thread.close();
         });
   }
 
   /** Reports that the store has new messages. */
-  public void onApplied() {
-    if (follows && readsJournal.compareAndSet(false, true)) {
-      execute(
-          () -> {
-            readsJournal.set(false);
-            if (reign != null) {
-              reign.readJournal();
-            }
-          });
+  void onApplied() {
+    GroupQueues served = queues;
+    if (served != null) {
+      served.onApplied();
     }
   }
 
@@ -111,25 +78,20 @@ public final class Dispatcher {
    * Connects a worker. Its link ends with a refusal if this node does not lead, or stops leading.
    */
   public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
-    return new WorkerLink(attach, new AttachedWorker(attach, frames));
+    WorkerLink link = new WorkerLink(new AttachedWorker(attach, frames));
+    whileLeading(served -> link.attach(served, attach), link.worker::close);
+    return link;
   }
 
   /**
-   * Answers with everything that was acknowledged before the call; a refusal is a normal answer.
+   * Responds with everything that was acknowledged before the call; a refusal is a normal response.
    */
-  public CompletableFuture<GroupAnswer> ask(GroupQuestion question) {
-    CompletableFuture<GroupAnswer> answer = new CompletableFuture<>();
-    execute(
-        () -> {
-          Reign current = currentReign();
-          if (current == null) {
-            answer.completeExceptionally(notLeading());
-            return;
-          }
-          current.answersFor(answer);
-          new GroupAnswers(current, question, answer).begin();
-        });
-    return answer.exceptionally(
+  public CompletableFuture<GroupAnswer> ask(GroupQuestion request) {
+    CompletableFuture<GroupAnswer> response = new CompletableFuture<>();
+    whileLeading(
+        served -> new GroupRequests(served, counter).handle(request, response),
+        response::completeExceptionally);
+    return response.exceptionally(
         failure ->
             GroupAnswer.newBuilder()
                 .setRefusal(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE).toProto())
@@ -138,130 +100,71 @@ public final class Dispatcher {
 
   /** Returns the groups as last counted; none unless this node leads. */
   public List<GroupState> states() {
-    Map<String, GroupState> served = states;
+    GroupQueues served = queues;
+    Map<String, GroupState> inMemory = served == null ? Map.of() : served.states();
     return shard.leads()
-        ? census.states().stream()
+        ? counter.states().stream()
             .map(
                 counted ->
                     counted.toBuilder()
                         .mergeFrom(
-                            served.getOrDefault(
+                            inMemory.getOrDefault(
                                 counted.getGroup().getName(), GroupState.getDefaultInstance()))
                         .build())
             .toList()
         : List.of();
   }
 
-  // -- on the thread
+  private void whileLeading(Consumer<GroupQueues> task, Consumer<BrokerException> refuse) {
+    thread.execute(
+        () -> {
+          GroupQueues served = current();
+          if (served == null) {
+            refuse.accept(
+                Refusals.noLeader(shard.number(), "the node that was asked does not lead it"));
+          } else {
+            served.term.run(() -> task.accept(served));
+          }
+        });
+  }
 
   /**
-   * Returns the reign of the current term, and begins it if necessary; null unless this node leads.
+   * Returns the queues of the current term, and begins it if necessary; null unless this node
+   * leads.
    */
-  @Nullable Reign currentReign() {
-    Standing standing =
-        shard.leads() ? shard.local().standing().exceptionally(stopped -> null).join() : null;
-    long term = standing != null && standing.leads() ? standing.term() : -1;
-    if (reign != null && reign.term != term) {
-      resign("its leader has changed");
+  private @Nullable GroupQueues current() {
+    GroupQueues last = queues;
+    if (last != null && last.term.continues()) {
+      return last;
     }
-    // Steps of the previous reign would change cursors that the new one has already read.
-    if (reign == null && term >= 0 && lastProposal.isDone()) {
-      reign = new Reign(this, term);
+    if (last != null && last.term.isProposing()) {
+      return null;
     }
-    return reign;
-  }
-
-  void resign(String why) {
-    if (reign != null) {
-      reign.end(Refusals.noLeader(shard.number(), why));
-      reign = null;
-      follows = false;
-      states = Map.of();
+    LeaderTerm term = LeaderTerm.begin(shard, clock, thread);
+    GroupQueues next = null;
+    if (term != null) {
+      next = new GroupQueues(term, counter, heapBytes);
+      term.onEnd(next::close);
     }
-  }
-
-  /** Begins or ends to follow the journal, and to tick often. */
-  void follow(boolean wanted) {
-    boolean begins = wanted && !follows;
-    follows = wanted;
-    if (begins) {
-      execute(this::startTicking);
-    }
-  }
-
-  CompletableFuture<Outcome> propose(Command command) {
-    CompletableFuture<Outcome> outcome = shard.propose(command);
-    lastProposal = outcome;
-    return outcome;
-  }
-
-  private void startTicking() {
-    tickNanos = thread.nanoTime();
-    tick(++ticks);
-  }
-
-  private void tick(long series) {
-    if (series != ticks) {
-      return; // a faster series has replaced it
-    }
-    schedule(follows ? TICK_MILLIS : IDLE_TICK_MILLIS, () -> tick(series));
-    long sinceNanos = thread.nanoTime() - tickNanos;
-    tickNanos += sinceNanos;
-    Reign current = currentReign();
-    if (current != null) {
-      current.tick(sinceNanos > PAUSE_NANOS ? sinceNanos : 0);
-      states = current.states();
-    }
-  }
-
-  void execute(Runnable task) {
-    thread.execute(guarded(task));
-  }
-
-  void schedule(long millis, Runnable task) {
-    thread.schedule(Duration.ofMillis(millis), guarded(task));
-  }
-
-  private Runnable guarded(Runnable task) {
-    return () -> {
-      try {
-        task.run();
-      } catch (StoreException | BrokerException e) {
-        log.atWarn()
-            .addKeyValue("shard", shard.number())
-            .addKeyValue("why", e.getMessage())
-            .log("groups cannot be served; starting over");
-        resign(String.valueOf(e.getMessage()));
-      } catch (RuntimeException e) {
-        resign("it failed unexpectedly");
-        throw e;
-      }
-    };
-  }
-
-  private BrokerException notLeading() {
-    return Refusals.noLeader(shard.number(), "the node that was asked does not lead it");
+    queues = next;
+    return next;
   }
 
   private final class WorkerLink implements Link {
-    private final AttachedWorker worker;
+    final AttachedWorker worker;
 
-    // Only touched on the thread. Null if the worker was refused.
-    private @Nullable GroupQueue queue;
+    // Only touched on the thread. Drops the requests of a worker that was refused.
+    private Consumer<DispatchRequest> receiver = request -> {};
 
-    WorkerLink(Attach attach, AttachedWorker worker) {
+    WorkerLink(AttachedWorker worker) {
       this.worker = worker;
-      execute(() -> attach(attach));
     }
 
-    private void attach(Attach attach) {
-      Reign current = currentReign();
-      if (current == null) {
-        worker.close(notLeading());
-        return;
-      }
+    void attach(GroupQueues served, Attach attach) {
       try {
-        queue = current.queue(current.group(attach.getWorker().getGroup(), attach.getGroupId()));
+        GroupQueue queue =
+            served.queue(served.group(attach.getWorker().getGroup(), attach.getGroupId()));
+        receiver = request -> served.term.run(() -> queue.receive(worker, request));
         queue.attach(worker, attach.getWorker().getHeldList());
       } catch (BrokerException refusal) {
         worker.close(refusal);
@@ -270,17 +173,12 @@ public final class Dispatcher {
 
     @Override
     public void send(DispatchRequest request) {
-      execute(
-          () -> {
-            if (queue != null) {
-              queue.receive(worker, request);
-            }
-          });
+      thread.execute(() -> receiver.accept(request));
     }
 
     @Override
     public void close() {
-      execute(() -> worker.close(null));
+      thread.execute(() -> worker.close(null));
     }
   }
 }

@@ -11,11 +11,8 @@ import org.raftbroker.time.Scheduler;
 
 /** This node's dispatchers, one for each shard. Any thread; nothing blocks. */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
-  /** Heap for a lane or a lease, with a subject of usual length. */
-  static final int LANE_BYTES = 512;
-
   /** Two, so that a long count does not delay all others. */
-  private final Scheduler census;
+  private final Scheduler counting;
 
   private final List<Dispatcher> byShard;
 
@@ -27,12 +24,10 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
    */
   public Dispatchers(
       List<ReplicatedShard> shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
-    census = scheduler.fork("census", 2);
-    int maxLanes =
-        (int) Math.min(Integer.MAX_VALUE / 2, heapBytes / LANE_BYTES / Math.max(1, shards.size()));
+    counting = scheduler.fork("backlog-count", 2);
     byShard =
         shards.stream()
-            .map(shard -> new Dispatcher(shard, clock, scheduler, maxLanes, census))
+            .map(shard -> new Dispatcher(shard, clock, counting, heapBytes / shards.size()))
             .toList();
   }
 
@@ -63,12 +58,12 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
 
   @Override
   public void onReplicaChanged(int shard) {
-    // Each tick checks whether this node leads.
+    // Each dispatcher checks regularly whether this node leads.
   }
 
   @Override
   public void close() {
     byShard.forEach(Dispatcher::close);
-    census.close();
+    counting.close();
   }
 }

@@ -1,37 +1,26 @@
 package org.raftbroker.engine.queue.dispatch;
 
-import com.google.protobuf.UnsafeByteOperations;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.peer.DispatchRequest;
-import org.raftbroker.proto.peer.DispatchedBatch;
-import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.SettleStatus;
-import org.raftbroker.storage.SubjectState;
 
 /**
- * One group at the leader of one shard, while it has workers or leases. It brings the subjects of
- * its {@link Agenda} and the workers with room together. Only touched on the dispatcher's thread.
+ * One group at the leader of one shard, while it has workers or leases. It brings subjects with
+ * work and workers with room together. Only touched on the dispatcher's thread.
  */
 final class GroupQueue {
   /** After so many turns or bytes, frames are sent and other groups are served. */
@@ -40,76 +29,79 @@ final class GroupQueue {
   private static final int MAX_TURN_BYTES = 4 << 20;
 
   /**
-   * Most bytes on their way to all workers. Without it, each of a thousand could be sent megabytes
-   * at once.
-   */
-  private static final int MAX_TRANSIT_BYTES = 16 << 20;
-
-  /** Most reads of the archive at a time; each may return a message of the largest size. */
-  private static final int MAX_READS = 8;
-
-  /**
-   * It outlives its last worker by this time, because a new one would have to sweep all subjects.
+   * It outlives its last worker by this time, because a new one would have to scan all subjects.
    */
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(60);
 
   private static final long STATUS_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  final Agenda agenda;
-  final Leases leases;
-
-  /** Reads in progress. */
-  int reads;
-
-  private final Reign reign;
+  private final LeaderTerm term;
+  private final MemoryLimits limits;
+  private final BacklogCounter counter;
+  private final Runnable wake;
+  private final SubjectScheduler scheduler;
   private final Proposer proposer;
-  private Group group;
-
-  // By session; includes workers without a link that still hold runs.
-  private final Map<Long, AttachedWorker> workers = new LinkedHashMap<>();
-  private final Queue<AttachedWorker> line = new ArrayDeque<>();
+  private final Cursors cursors;
+  private final BatchReader reader;
+  private final Workers workers;
+  private final Leases leases;
   private final long createdNanos;
   private long usedNanos;
   private long statusNanos;
 
-  GroupQueue(Reign reign, Group group) {
-    this.reign = reign;
-    this.group = group;
-    this.agenda = new Agenda(group, reign.reader, reign::maxLanes, reign::maxExtraBytes);
-    this.leases = new Leases(this, reign);
-    this.proposer = new Proposer(reign, group);
-    this.createdNanos = reign.nanos();
+  /**
+   * @param serveSoon makes sure that {@link #serve} and {@link #sendFrames} follow
+   */
+  GroupQueue(
+      LeaderTerm term,
+      Group group,
+      MemoryLimits limits,
+      BacklogCounter counter,
+      Consumer<GroupQueue> serveSoon) {
+    this.term = term;
+    this.limits = limits;
+    this.counter = counter;
+    this.wake = () -> serveSoon.accept(this);
+    this.scheduler = new SubjectScheduler(group, term.reader, limits);
+    this.proposer = new Proposer(term, group);
+    this.cursors = new Cursors(term, group, scheduler, proposer, wake);
+    this.reader = new BatchReader(term, cursors, scheduler, limits);
+    this.workers = new Workers(wake);
+    this.leases = new Leases(term, cursors, workers, limits);
+    this.createdNanos = term.nanos();
     this.usedNanos = createdNanos;
+    this.statusNanos = createdNanos;
   }
 
   Group group() {
-    return group;
+    return cursors.group();
   }
 
   /** Uses new settings of the same epoch. */
   void update(Group changed) {
-    group = changed;
-    wake();
+    cursors.update(changed);
+    wake.run();
+  }
+
+  /** Records that a subject has messages up to an id. */
+  void published(Subject subject, long id, long nowMillis) {
+    scheduler.published(subject, id, nowMillis);
+    wake.run();
+  }
+
+  /** Searches all subjects for work, because some publishes were not reported. */
+  void scanAll() {
+    scheduler.scanAll();
   }
 
   /** Adds a worker, with the leases that it says it holds. */
   void attach(AttachedWorker worker, List<Lease> held) {
-    AttachedWorker previous = workers.get(worker.worker().getSession());
-    if (previous != null) {
-      boolean isNewer = worker.succeeds(previous);
-      (isNewer ? previous : worker)
-          .close(
-              new BrokerException(
-                  Reason.WORKER_REPLACED,
-                  "a newer stream has the same session; give each worker its own, and count its reconnects"));
-      if (!isNewer) {
-        return;
-      }
+    AttachedWorker previous = workers.add(worker);
+    if (!worker.isClosed()) {
+      leases.adopt(worker, held, previous);
+      worker.status(status());
+      workers.changed(worker);
     }
-    workers.put(worker.worker().getSession(), worker);
-    leases.adopt(worker, held, previous);
-    worker.status(status());
-    changed(worker);
   }
 
   void receive(AttachedWorker worker, DispatchRequest request) {
@@ -123,245 +115,112 @@ final class GroupQueue {
     if (request.getLeave()) {
       leases.releaseAll(worker);
     }
-    changed(worker);
+    workers.changed(worker);
   }
 
-  /** Applies the settlements of a call, which waits for the verdicts. */
+  /** Applies the settlements of a call, which waits for their results. */
   CompletableFuture<List<SettleStatus>> settle(List<Settlement> settlements) {
     proposer.hurry();
     return leases.settle(settlements).all;
   }
 
-  /** Records that a worker may have room, or a frame to send. */
-  void changed(AttachedWorker worker) {
-    if (!worker.isInLine && worker.hasRoom()) {
-      worker.isInLine = true;
-      line.add(worker);
-    }
-    wake();
+  /** Proposes a step of an administrator. */
+  CompletableFuture<StepResult> administer(Step step) {
+    return cursors.administer(step, leases::revoke);
   }
 
-  void wake() {
-    reign.wake(this);
-  }
-
-  /**
-   * Returns the lane of a subject that a worker or an administrator names. The caller must {@link
-   * #place} it afterwards.
-   */
-  Lane lane(Subject subject) {
-    Lane lane = agenda.lane(subject);
-    SubjectState state = reign.reader.subject(subject);
-    lane.head = Math.max(lane.head, state == null ? 0 : state.head().messageId());
-    return lane;
-  }
-
-  void place(Lane lane) {
-    agenda.place(lane, reign.millis());
-    wake();
-  }
-
-  /**
-   * Applies a step to a lane's cursor at once, and proposes it. {@code then} learns whether it took
-   * effect.
-   */
-  void propose(Lane lane, Step step, Consumer<Boolean> then) {
-    if (!agenda.has(lane) || !lane.cursor.apply(group, step)) {
-      then.accept(false); // a seek or a skip has passed the message
-      place(lane);
+  /** Leases what it can, and proposes the steps that are due. */
+  void serve() {
+    if (cursors.isClosed()) {
+      proposer.flush(); // its callers wait for their refusals
       return;
     }
-    lane.unfinished++;
-    proposer.add(
-        step,
-        result -> {
-          if (result == 0 && reign.serves(this)) {
-            throw new IllegalStateException(
-                "the log refused step %s of group %s in %s at id %s"
-                    .formatted(step.kind(), group.name(), step.subject(), step.id()));
-          }
-          lane.unfinished--;
-          then.accept(result != 0);
-          place(lane);
-        });
-    wake();
-  }
-
-  /** Proposes a step of an administrator, and returns its result. */
-  CompletableFuture<Long> administer(Step step) {
-    Lane lane =
-        step.kind() == Step.Kind.SEEK ? sought(lane(step.subject()), step) : lane(step.subject());
-    CompletableFuture<Long> answer = new CompletableFuture<>();
-    lane.unfinished++;
-    proposer.hurry();
-    proposer.add(
-        step,
-        result -> {
-          lane.unfinished--;
-          if (step.kind() == Step.Kind.SEEK) {
-            lane.isBlocked = !agenda.has(lane); // a later seek may have replaced it
-          } else if (result != 0) {
-            lane.cursor.apply(group, step);
-          }
-          place(lane);
-          answer.complete(result);
-        });
-    wake();
-    return answer;
-  }
-
-  private Lane sought(Lane old, Step seek) {
-    Cursor cursor = Cursor.decode(null);
-    cursor.apply(group, seek);
-    Lane lane = agenda.replace(old, cursor);
-    lane.isBlocked = true;
-    leases.revoke(old);
-    return lane;
-  }
-
-  /** Leases what it can, and sends all that is due. Calls {@link #wake} if work is left. */
-  void serve() {
-    long nowMillis = reign.millis();
-    boolean mayLease = mayLease();
-    boolean hasMore = false;
+    long nowMillis = term.millis();
+    boolean mayLease = !group().settings().getPaused() && term.isConfirmed();
     if (mayLease && !workers.isEmpty()) {
-      hasMore = agenda.sweepOn(nowMillis);
-      hasMore |= takeTurns(nowMillis);
+      boolean hasScanned = scheduler.scanOn(nowMillis);
+      if (takeTurns(nowMillis) || hasScanned) {
+        wake.run();
+      }
     }
     if (!proposer.isFull()) {
       leases.storeNextDeadLetter();
     }
-    int ready = mayLease ? agenda.ready() : 0;
-    offerWork(ready);
-    // A share with one subject has no other lane to use its turns.
-    proposer.flushIfDue(group.settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight);
-    workers.values().forEach(AttachedWorker::flush);
-    if (hasMore) {
-      wake();
-    }
+    int ready = mayLease ? scheduler.ready() : 0;
+    workers.offerWork(ready);
+    // A share with one subject has no other to use its turns.
+    proposer.flushIfDue(group().settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight());
   }
 
-  private boolean mayLease() {
-    return !group.settings().getPaused() && reign.isConfirmed();
+  void sendFrames() {
+    workers.flush();
   }
 
-  /** Returns whether it stopped only to let others have their turn. */
+  /** Returns whether it stopped only to let other groups have their turn. */
   private boolean takeTurns(long nowMillis) {
-    long nowNanos = reign.nanos();
-    long roomBytes = MAX_TRANSIT_BYTES;
-    for (AttachedWorker worker : workers.values()) {
-      roomBytes -= worker.transitBytes(nowNanos);
-    }
+    long roomBytes = workers.transitRoomBytes(term.nanos());
     long bytes = 0;
     for (int turns = 0; turns < MAX_TURNS && bytes < MAX_TURN_BYTES; turns++) {
-      while (!line.isEmpty() && !line.element().hasRoom()) {
-        line.remove().isInLine = false;
-      }
       boolean isLimited =
           bytes >= roomBytes
               || proposer.isFull()
-              || reads >= MAX_READS
-              || leases.size() >= reign.maxInFlight();
-      Lane lane = line.isEmpty() || isLimited ? null : agenda.poll();
-      if (lane == null) {
-        return turns > 0 && agenda.isSweeping();
+              || reader.isFull()
+              || leases.size() >= limits.inFlight();
+      SubjectQueue subject = isLimited || !workers.hasRoom() ? null : scheduler.poll();
+      if (subject == null) {
+        return turns > 0 && scheduler.isScanning();
       }
-      List<StoredMessage> messages = new Turn(this, reign, lane, nowMillis).take();
-      if (!messages.isEmpty()) {
-        bytes += lease(lane, messages, line.element());
-        line.add(line.remove());
+      List<StoredMessage> batch = reader.read(subject, nowMillis);
+      if (!batch.isEmpty()) {
+        bytes += leases.grant(subject, batch, workers.next());
       }
-      agenda.place(lane, nowMillis);
+      scheduler.place(subject, nowMillis);
     }
     return true;
   }
 
-  /** Returns the bytes of the run. */
-  private int lease(Lane lane, List<StoredMessage> messages, AttachedWorker worker) {
-    long token = reign.nextToken();
-    DispatchedBatch.Builder run =
-        DispatchedBatch.newBuilder().setLeaseMillis(group.settings().getLeaseMillis());
-    List<Lease> granted = new ArrayList<>(messages.size());
-    for (StoredMessage message : messages) {
-      Cursor.Open open = Objects.requireNonNull(lane.cursor.unsettled(message.id()));
-      Lease lease =
-          Lease.newBuilder()
-              .setSubject(lane.subject.name())
-              .setId(message.id())
-              .setAttempt(open.failures() + 1)
-              .setToken(token)
-              .build();
-      granted.add(lease);
-      run.addMessages(
-          DispatchedMessage.newBuilder()
-              .setLease(lease)
-              .setMessage(UnsafeByteOperations.unsafeWrap(message.frame()))
-              .setLastFailure(
-                  open.failures() == 0
-                      ? ""
-                      : reign.reader.lastFailure(group, lane.subject, message.id())));
-    }
-    DispatchedBatch content = run.build();
-    worker.send(leases.grant(token, lane, granted), content, reign.nanos());
-    return content.getSerializedSize();
-  }
-
   /**
-   * Asks as many of the workers that shards share for a slot as lanes are in line; with none,
-   * returns all slots.
+   * Does what depends on time. Returns false if the queue is no longer needed.
+   *
+   * @param pausedNanos for how long this node has just stood still
    */
-  private void offerWork(int ready) {
-    int unoffered = ready;
-    for (AttachedWorker worker : workers.values()) {
-      if (ready == 0) {
-        worker.returnSlots();
-      } else if (worker.isAsked || (unoffered > 0 && worker.offerWork())) {
-        unoffered--;
-      }
-    }
-  }
-
-  /** Does what depends on time. Returns false if the queue is no longer needed. */
   boolean tick(long pausedNanos) {
-    long nowNanos = reign.nanos();
+    long nowNanos = term.nanos();
     leases.expire(pausedNanos);
     proposer.hurry();
-    agenda.tick(reign.millis());
-    if (!reign.isNew()) {
-      agenda.resumePostponed();
+    scheduler.tick(term.millis());
+    if (!term.isNew()) {
+      scheduler.resumePostponed();
     }
-    workers.values().removeIf(worker -> worker.isClosed() && worker.runs().isEmpty());
-    line.removeIf(AttachedWorker::isClosed);
-    // A silent node must not keep work from other workers.
-    workers.values().forEach(worker -> worker.isAsked = false);
+    workers.tick();
     if (nowNanos - statusNanos >= STATUS_NANOS) {
       statusNanos = nowNanos;
-      GroupStatus status = status();
-      workers.values().forEach(worker -> worker.status(status));
+      workers.report(status());
     }
-    if (!workers.isEmpty() || !leases.isEmpty() || !proposer.isIdle() || reads > 0) {
+    if (!workers.isEmpty() || !leases.isEmpty() || !proposer.isIdle() || !reader.isIdle()) {
       usedNanos = nowNanos;
     }
-    wake();
+    wake.run();
     return nowNanos - usedNanos < IDLE_NANOS;
   }
 
   private GroupStatus status() {
-    GroupCount count = reign.census.last(group);
-    GroupStatus.Idle idle = agenda.idle();
+    Group group = group();
+    GroupCount count = counter.last(group);
+    GroupStatus.Idle idle = scheduler.idle();
     if (group.settings().getPaused()) {
       idle = GroupStatus.Idle.PAUSED;
-    } else if (!reign.isConfirmed() && reign.nanos() - createdNanos > STATUS_NANOS) {
+    } else if (!term.isConfirmed() && term.nanos() - createdNanos > STATUS_NANOS) {
       idle = GroupStatus.Idle.NO_QUORUM;
     } else if (idle == GroupStatus.Idle.NOTHING_NEW && count.getStoppedSubjects() > 0) {
       idle = GroupStatus.Idle.SUBJECTS_STOPPED;
     }
-    Group stored = reign.reader.group(group.name());
+    Group stored = term.reader.group(group.name());
     return GroupStatus.newBuilder()
         .setIdleBecause(idle)
         .setBacklog(count.getBacklog())
         .setOldestAgeMillis(count.getOldestAgeMillis())
-        .setInFlight(leases.inFlight)
+        .setInFlight(leases.inFlight())
         .setDeadLetters(stored == null ? 0 : stored.deadLetters())
         .build();
   }
@@ -369,9 +228,9 @@ final class GroupQueue {
   /** Returns what only memory knows of the group. */
   GroupState state() {
     return GroupState.newBuilder()
-        .setInFlight(leases.inFlight)
-        .setSettled(leases.settled)
-        .setWorkers((int) workers.values().stream().filter(worker -> !worker.isClosed()).count())
+        .setInFlight(leases.inFlight())
+        .setSettled(leases.settled())
+        .setWorkers(workers.connected())
         .build();
   }
 
@@ -382,7 +241,8 @@ final class GroupQueue {
 
   /** Ends the links. Their nodes attach again, and state what the workers hold. */
   void close(BrokerException reason) {
-    workers.values().forEach(worker -> worker.close(reason));
+    cursors.close();
+    workers.close(reason);
     leases.abandon();
   }
 }

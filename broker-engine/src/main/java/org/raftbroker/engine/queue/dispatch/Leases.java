@@ -1,5 +1,9 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.UnsafeByteOperations;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -15,73 +19,125 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.storage.MessageRun;
 
 /**
- * The runs that workers hold in one group, from their grant or claim until they are settled or
+ * The batches that workers hold in one group, from their grant or claim until they are settled or
  * expire. It turns what happens to them into steps. Only touched on the dispatcher's thread.
  */
 final class Leases {
-  private static final long DEAD_LETTER_RETRY_MILLIS = 1_000;
+  private static final Duration DEAD_LETTER_RETRY = Duration.ofSeconds(1);
 
-  private final GroupQueue queue;
-  private final Reign reign;
-  private final Map<Long, HeldRun> runs = new HashMap<>();
+  private final LeaderTerm term;
+  private final Cursors cursors;
+  private final Workers workers;
+  private final MemoryLimits limits;
+  private final Map<Long, HeldBatch> batches = new HashMap<>();
 
   // Dead letters without their content. It is read for one at a time, because each may have
   // megabytes.
   private final Queue<PendingLetter> pendingLetters = new ArrayDeque<>();
   private boolean readsContent;
 
-  private record PendingLetter(Lane lane, LogDeadLetter letter, Consumer<SettleStatus> answer) {}
+  private record PendingLetter(
+      SubjectQueue queue, LogDeadLetter letter, Consumer<SettleStatus> answer) {}
 
-  /** Messages in all runs. */
-  int inFlight;
+  private int inFlight;
+  private long settled;
 
-  /** Messages that were acknowledged or dead-lettered. */
-  long settled;
+  Leases(LeaderTerm term, Cursors cursors, Workers workers, MemoryLimits limits) {
+    this.term = term;
+    this.cursors = cursors;
+    this.workers = workers;
+    this.limits = limits;
+  }
 
-  Leases(GroupQueue queue, Reign reign) {
-    this.queue = queue;
-    this.reign = reign;
+  /** Returns the number of messages in all batches. */
+  int inFlight() {
+    return inFlight;
+  }
+
+  /** Returns how many messages were acknowledged or dead-lettered. */
+  long settled() {
+    return settled;
   }
 
   boolean isEmpty() {
-    return runs.isEmpty() && pendingLetters.isEmpty();
+    return batches.isEmpty() && pendingLetters.isEmpty();
   }
 
   /**
-   * Returns how many messages it keeps in memory: those in runs, and those that it must
+   * Returns how many messages it keeps in memory: those in batches, and those that it must
    * dead-letter.
    */
   int size() {
     return inFlight + pendingLetters.size();
   }
 
-  HeldRun grant(long token, Lane lane, List<Lease> leases) {
-    HeldRun run = new HeldRun(token, lane, leases);
-    leases.forEach(lease -> lane.taken.add(lease.getId()));
-    inFlight += leases.size();
-    runs.put(token, run);
-    renew(run, 0);
-    return run;
+  /** Sends messages with consecutive ids to a worker, as one batch. Returns its bytes. */
+  int grant(SubjectQueue queue, List<StoredMessage> messages, AttachedWorker worker) {
+    Group group = cursors.group();
+    long token = term.nextToken();
+    DispatchedBatch.Builder content =
+        DispatchedBatch.newBuilder().setLeaseMillis(group.settings().getLeaseMillis());
+    List<Lease> granted = new ArrayList<>(messages.size());
+    for (StoredMessage message : messages) {
+      int failures = requireNonNull(queue.cursor.unsettled(message.id())).failures();
+      Lease lease =
+          Lease.newBuilder()
+              .setSubject(queue.subject.name())
+              .setId(message.id())
+              .setAttempt(failures + 1)
+              .setToken(token)
+              .build();
+      granted.add(lease);
+      content.addMessages(
+          DispatchedMessage.newBuilder()
+              .setLease(lease)
+              .setMessage(UnsafeByteOperations.unsafeWrap(message.frame()))
+              .setLastFailure(
+                  failures == 0
+                      ? ""
+                      : term.reader.lastFailure(group, queue.subject, message.id())));
+    }
+    DispatchedBatch built = content.build();
+    assign(add(token, queue, granted), worker);
+    worker.send(built, term.nanos());
+    return built.getSerializedSize();
   }
 
-  private void renew(HeldRun run, long millis) {
-    run.deadlineNanos =
-        reign.nanos()
+  private HeldBatch add(long token, SubjectQueue queue, List<Lease> leases) {
+    HeldBatch batch = new HeldBatch(token, queue, leases);
+    leases.forEach(lease -> queue.take(lease.getId()));
+    inFlight += leases.size();
+    batches.put(token, batch);
+    renew(batch, 0);
+    return batch;
+  }
+
+  private static void assign(HeldBatch batch, AttachedWorker worker) {
+    batch.worker = worker;
+    worker.hold(batch.token, batch.leases.size());
+  }
+
+  private void renew(HeldBatch batch, long millis) {
+    batch.deadlineNanos =
+        term.nanos()
             + TimeUnit.MILLISECONDS.toNanos(
-                millis == 0 ? queue.group().settings().getLeaseMillis() : millis);
+                millis == 0 ? cursors.group().settings().getLeaseMillis() : millis);
   }
 
   /**
-   * Gives a worker the runs that it says it holds, and releases the others of its previous link:
+   * Gives a worker the batches that it says it holds, and releases the others of its previous link:
    * they never arrived.
    */
   void adopt(AttachedWorker worker, List<Lease> stated, @Nullable AttachedWorker previous) {
@@ -91,11 +147,9 @@ final class Leases {
                 Collectors.groupingBy(Lease::getToken, LinkedHashMap::new, Collectors.toList()));
     held.forEach(
         (token, leases) -> {
-          HeldRun run = runs.containsKey(token) ? runs.get(token) : claim(leases);
-          if (run != null && run.worker == null) {
-            worker.hold(run);
-          } else if (run != null && previous != null && run.worker == previous) {
-            previous.handOver(run, worker);
+          HeldBatch batch = batches.containsKey(token) ? batches.get(token) : claim(leases);
+          if (batch != null && (batch.worker == null || batch.worker == previous)) {
+            assign(batch, worker);
           } else {
             worker.lost(token);
             worker.ended(token);
@@ -110,122 +164,127 @@ final class Leases {
    * Accepts leases that an earlier leader granted, if they are what this one would grant next.
    * Those that are settled by now are left out.
    */
-  private @Nullable HeldRun claim(List<Lease> claimed) {
+  private @Nullable HeldBatch claim(List<Lease> claimed) {
     Lease any = claimed.get(0);
     Subject subject = Subject.accepted(any.getSubject());
-    if (reign.hasGranted(any.getToken())
-        || !queue.group().covers(subject)
-        || size() >= 2 * reign.maxInFlight()) {
+    if (term.hasGranted(any.getToken())
+        || !cursors.group().covers(subject)
+        || size() >= 2 * limits.inFlight()) {
       return null;
     }
-    Lane lane = queue.lane(subject);
-    boolean mayHaveRun =
-        !lane.isBlocked
-            && queue.agenda.mayBeClaimed(lane)
-            && !lane.cursor.isStopped()
-            && (!queue.group().isOrdered() || !isHeld(lane));
+    cursors.claim(
+        subject,
+        queue -> {
+          List<Lease> accepted = acceptable(queue, claimed);
+          if (!accepted.isEmpty()) {
+            add(any.getToken(), queue, accepted);
+          }
+        });
+    return batches.get(any.getToken());
+  }
+
+  private List<Lease> acceptable(SubjectQueue queue, List<Lease> claimed) {
+    // Settled ids may be taken, too, but they only wait for their commit.
+    boolean isHeld = cursors.group().isOrdered() && queue.isTaken(queue.cursor.firstId());
+    if (isHeld || queue.isBlocked() || queue.cursor.isStopped()) {
+      return List.of();
+    }
     List<Lease> leases = new ArrayList<>();
-    for (Lease lease : mayHaveRun ? claimed : List.<Lease>of()) {
-      Cursor.Open open = lane.cursor.unsettled(lease.getId());
+    for (Lease lease : claimed) {
+      Cursor.Open open = queue.cursor.unsettled(lease.getId());
       if (open == null && leases.isEmpty()) {
         continue;
       }
       boolean follows =
           leases.isEmpty()
-              ? lease.getId() <= lane.cursor.reach(queue.group())
+              ? lease.getId() <= queue.cursor.reach(cursors.group())
               : lease.getId() == leases.get(leases.size() - 1).getId() + 1;
       if (open == null
           || !follows
-          || !lane.isFree(lease.getId())
+          || !queue.isFree(lease.getId())
           || lease.getAttempt() != open.failures() + 1
-          || !lease.getSubject().equals(subject.name())) {
+          || !lease.getSubject().equals(queue.subject.name())) {
         break;
       }
       leases.add(lease);
     }
-    HeldRun run = leases.isEmpty() ? null : grant(any.getToken(), lane, leases);
-    queue.place(lane);
-    return run;
+    return leases;
   }
 
-  /** Returns whether an unsettled id is taken. Settled ones only wait for their commit. */
-  private static boolean isHeld(Lane lane) {
-    return lane.taken.contains(lane.cursor.firstId());
-  }
-
-  /** Applies settlements in their order. The verdicts wait for the log. */
-  Verdicts settle(List<Settlement> settlements) {
-    Verdicts verdicts = new Verdicts(settlements.size());
+  /** Applies settlements in their order. The results wait for the log. */
+  SettleResults settle(List<Settlement> settlements) {
+    SettleResults results = new SettleResults(settlements.size());
     for (int i = 0; i < settlements.size(); i++) {
       int position = i;
-      settle(settlements.get(i), verdict -> verdicts.set(position, verdict));
+      settle(settlements.get(i), result -> results.set(position, result));
     }
-    return verdicts;
+    return results;
   }
 
   private void settle(Settlement settlement, Consumer<SettleStatus> answer) {
     Lease lease = settlement.getLease();
-    HeldRun known = runs.get(lease.getToken());
-    HeldRun run = known == null ? claim(List.of(lease)) : known;
-    if (run != null && run.leases.isEmpty()) {
-      end(run); // it has expired, and its worker has just shown that it is alive
+    HeldBatch known = batches.get(lease.getToken());
+    HeldBatch batch = known == null ? claim(List.of(lease)) : known;
+    if (batch != null && batch.leases.isEmpty()) {
+      end(batch); // it has expired, and its worker has just shown that it is alive
     }
-    if (run == null || !run.leases.contains(lease)) {
+    if (batch == null || !batch.leases.contains(lease)) {
       answer.accept(SettleStatus.LEASE_LOST);
     } else if (settlement.getAction() == Settlement.Action.EXTEND) {
-      renew(run, settlement.getLeaseMillis());
+      renew(batch, settlement.getLeaseMillis());
       answer.accept(SettleStatus.SETTLED);
-    } else if (!lease.equals(run.leases.element())) {
+    } else if (!lease.equals(batch.leases.element())) {
       answer.accept(SettleStatus.OUT_OF_ORDER);
     } else {
-      conclude(run, settlement, answer);
-      if (run.leases.isEmpty()) {
-        end(run);
+      conclude(batch, settlement, answer);
+      if (batch.leases.isEmpty()) {
+        end(batch);
       } else {
-        renew(run, 0);
+        renew(batch, 0);
       }
     }
   }
 
-  /** Ends the first lease of a run; unless it is done, also the others. */
-  private void conclude(HeldRun run, Settlement settlement, Consumer<SettleStatus> answer) {
-    Lane lane = run.lane();
-    Lease lease = drop(run);
-    Group group = queue.group();
+  /** Ends the first lease of a batch; unless it is done, also the others. */
+  private void conclude(HeldBatch batch, Settlement settlement, Consumer<SettleStatus> answer) {
+    SubjectQueue queue = batch.queue();
+    Lease lease = drop(batch);
+    Group group = cursors.group();
     long millis = settlement.getDelayMillis();
     switch (settlement.getAction()) {
-      case ACK -> propose(lane, Step.ack(lane.subject, lease.getId(), lease.getAttempt()), answer);
+      case ACK ->
+          propose(queue, Step.ack(queue.subject, lease.getId(), lease.getAttempt()), answer);
       case RELEASE ->
           propose(
-              lane,
+              queue,
               Step.release(
-                  lane.subject,
+                  queue.subject,
                   lease.getId(),
                   lease.getAttempt(),
-                  millis == 0 ? 0 : reign.millis() + millis),
+                  millis == 0 ? 0 : term.millis() + millis),
               answer);
       case RETRY, DEAD_LETTER -> {
         if (settlement.getAction() == Settlement.Action.DEAD_LETTER
             || lease.getAttempt() >= group.settings().getMaxAttempts()) {
           pendingLetters.add(
               new PendingLetter(
-                  lane,
+                  queue,
                   LogDeadLetter.newBuilder()
                       .setSubject(lease.getSubject())
                       .setId(lease.getId())
                       .setAttempts(lease.getAttempt())
                       .setReason(settlement.getReason())
-                      .setWorker(run.workerName())
+                      .setWorker(batch.workerName())
                       .build(),
                   answer));
-          queue.wake();
+          cursors.changed(queue);
         } else {
           long dueMillis =
-              reign.millis() + (millis == 0 ? group.backoffMillis(lease.getAttempt()) : millis);
+              term.millis() + (millis == 0 ? group.backoffMillis(lease.getAttempt()) : millis);
           propose(
-              lane,
+              queue,
               Step.retry(
-                  lane.subject,
+                  queue.subject,
                   lease.getId(),
                   lease.getAttempt(),
                   dueMillis,
@@ -237,13 +296,13 @@ final class Leases {
           throw new IllegalStateException(settlement.getAction() + " ends no lease");
     }
     if (settlement.getAction() != Settlement.Action.ACK) {
-      release(run);
+      release(batch);
     }
   }
 
   /**
-   * Reads the message of the next dead letter again, because runs keep none, and proposes to store
-   * it.
+   * Reads the message of the next dead letter again, because batches keep none, and proposes to
+   * store it.
    */
   void storeNextDeadLetter() {
     PendingLetter next = readsContent ? null : pendingLetters.peek();
@@ -251,20 +310,20 @@ final class Leases {
       return;
     }
     readsContent = true;
-    if (reign.shard.isNearlyFull()) { // a dead letter is a copy
-      reign.later(DEAD_LETTER_RETRY_MILLIS, () -> readsContent = false);
+    if (term.shard.isNearlyFull()) { // a dead letter is a copy
+      term.later(DEAD_LETTER_RETRY, () -> readsContent = false);
       return;
     }
-    reign.when(
-        reign.shard.readHere(next.lane.subject, next.letter.getId(), 1),
+    term.when(
+        term.shard.readHere(next.queue.subject, next.letter.getId(), 1),
         (read, failure) -> {
           if (read == null) {
-            reign.later(DEAD_LETTER_RETRY_MILLIS, () -> readsContent = false);
+            term.later(DEAD_LETTER_RETRY, () -> readsContent = false);
             return;
           }
           readsContent = false;
           if (pendingLetters.remove(next)) {
-            propose(next.lane, deadLetterStep(next, read), next.answer);
+            propose(next.queue, deadLetterStep(next, read), next.answer);
           }
         });
   }
@@ -279,7 +338,7 @@ final class Leases {
     LogDeadLetter letter = pending.letter;
     if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
       return Step.ack(
-          pending.lane.subject,
+          pending.queue.subject,
           letter.getId(),
           letter.getAttempts()); // it has expired, or was removed
     }
@@ -293,12 +352,12 @@ final class Leases {
   }
 
   /** Proposes the step of a taken id, which stays taken until the step is committed. */
-  private void propose(Lane lane, Step step, Consumer<SettleStatus> answer) {
-    queue.propose(
-        lane,
+  private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> answer) {
+    cursors.advance(
+        queue,
         step,
         applied -> {
-          lane.giveBack(step.id());
+          queue.giveBack(step.id());
           settled +=
               applied && (step.kind() == Step.Kind.ACK || step.kind() == Step.Kind.DEAD_LETTER)
                   ? 1
@@ -307,88 +366,91 @@ final class Leases {
         });
   }
 
-  private Lease drop(HeldRun run) {
+  private Lease drop(HeldBatch batch) {
     inFlight--;
-    if (run.worker != null) {
-      run.worker.messages--;
+    if (batch.worker != null) {
+      batch.worker.dropLease();
     }
-    return run.removeFirst();
+    return batch.removeFirst();
   }
 
   /**
-   * Returns the leases that a run has left, without an attempt. The log does not know them, so it
+   * Returns the leases that a batch has left, without an attempt. The log does not know them, so it
    * needs no step.
    */
-  private void release(HeldRun run) {
-    if (run.leases.isEmpty()) {
+  private void release(HeldBatch batch) {
+    if (batch.leases.isEmpty()) {
       return;
     }
-    Lane lane = run.lane();
-    while (!run.leases.isEmpty()) {
-      lane.giveBack(drop(run).getId());
+    SubjectQueue queue = batch.queue();
+    while (!batch.leases.isEmpty()) {
+      queue.giveBack(drop(batch).getId());
     }
-    queue.place(lane);
+    cursors.changed(queue);
   }
 
-  private void end(HeldRun run) {
-    runs.remove(run.token);
-    if (run.worker != null) {
-      run.worker.ended(run.token);
-      queue.changed(run.worker);
+  private void end(HeldBatch batch) {
+    batches.remove(batch.token);
+    if (batch.worker != null) {
+      batch.worker.ended(batch.token);
+      workers.changed(batch.worker);
     }
   }
 
   void releaseAll(AttachedWorker worker) {
-    for (HeldRun run : List.copyOf(worker.runs())) {
-      release(run);
-      end(run);
+    for (long token : List.copyOf(worker.tokens())) {
+      HeldBatch batch = requireNonNull(batches.get(token));
+      if (batch.worker == worker) { // otherwise, a newer link has taken it over
+        release(batch);
+        end(batch);
+      }
     }
   }
 
-  /** Takes all runs of a lane from their workers. */
-  void revoke(Lane lane) {
-    for (HeldRun run :
-        runs.values().stream()
-            .filter(held -> !held.leases.isEmpty() && held.lane() == lane)
+  /** Takes all batches of a queue from their workers. */
+  void revoke(SubjectQueue queue) {
+    for (HeldBatch batch :
+        batches.values().stream()
+            .filter(held -> !held.leases.isEmpty() && held.queue() == queue)
             .toList()) {
-      release(run);
-      lose(run);
+      release(batch);
+      lose(batch);
     }
   }
 
   /**
-   * Tells the worker. The empty run keeps its slot, so that a worker that hangs uses up no attempts
-   * of other messages.
+   * Tells the worker. The empty batch keeps its slot, so that a worker that hangs uses up no
+   * attempts of other messages.
    */
-  private void lose(HeldRun run) {
-    if (run.worker != null) {
-      run.worker.lost(run.token);
-      queue.changed(run.worker);
+  private void lose(HeldBatch batch) {
+    if (batch.worker != null) {
+      batch.worker.lost(batch.token);
+      workers.changed(batch.worker);
     }
   }
 
   /**
-   * Counts a failed attempt for each run whose time is over.
+   * Counts a failed attempt for each batch whose time is over.
    *
    * @param pausedNanos for how long this node has just stood still; workers could not settle
    *     meanwhile
    */
   void expire(long pausedNanos) {
-    long nowNanos = reign.nanos();
-    for (HeldRun run : List.copyOf(runs.values())) {
-      run.deadlineNanos += pausedNanos;
-      if (!run.leases.isEmpty() && run.deadlineNanos - nowNanos <= 0) {
+    long nowNanos = term.nanos();
+    for (HeldBatch batch : List.copyOf(batches.values())) {
+      batch.deadlineNanos += pausedNanos;
+      if (!batch.leases.isEmpty() && batch.deadlineNanos - nowNanos <= 0) {
         conclude(
-            run,
+            batch,
             Settlement.newBuilder()
                 .setAction(Settlement.Action.RETRY)
                 .setReason("the lease expired")
                 .build(),
-            verdict -> {});
-        lose(run);
+            result -> {});
+        lose(batch);
       }
-      if (run.leases.isEmpty() && (run.worker == null || run.worker.isClosed())) {
-        end(run);
+      if (batch.leases.isEmpty() && (batch.worker == null || batch.worker.isClosed())) {
+        end(batch);
       }
     }
   }

@@ -1,10 +1,12 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongConsumer;
+import java.util.function.Consumer;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.StepResult;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 
 /**
@@ -21,28 +23,25 @@ final class Proposer {
   /** With fewer messages in flight, waiting would cost more time than it saves. */
   private static final int BUSY_MESSAGES = 100;
 
-  private static final long LINGER_MILLIS = 5;
+  private static final Duration LINGER = Duration.ofMillis(5);
 
-  private final Reign reign;
+  private final LeaderTerm term;
   private final Group group;
 
   private List<Step> steps = new ArrayList<>();
-  private List<LongConsumer> callbacks = new ArrayList<>();
+  private List<Consumer<StepResult>> callbacks = new ArrayList<>();
   private int bytes;
   private long uncommittedBytes;
   private boolean isUrgent;
   private boolean hasTimer;
 
-  Proposer(Reign reign, Group group) {
-    this.reign = reign;
+  Proposer(LeaderTerm term, Group group) {
+    this.term = term;
     this.group = group;
   }
 
-  /**
-   * Adds a step. {@code committed} receives what {@link AdvanceGroup} returns for it, unless the
-   * reign ends first.
-   */
-  void add(Step step, LongConsumer committed) {
+  /** Adds a step. {@code committed} receives its result, unless the term ends first. */
+  void add(Step step, Consumer<StepResult> committed) {
     int weight = step.weight();
     if (bytes + weight > MAX_COMMAND_BYTES) {
       flush();
@@ -60,10 +59,10 @@ final class Proposer {
 
   /**
    * Proposes the steps, unless they should wait for more: a log entry costs far more than a step.
-   * They wait while workers have more other lanes to turn to than a commit could free, and briefly
-   * for the settlements of a busy group.
+   * They wait while workers have more other subjects to turn to than a commit could free, and
+   * briefly for the settlements of a busy group.
    *
-   * @param ready lanes that wait for a worker
+   * @param ready subjects that wait for a worker
    * @param inFlight messages that workers hold
    */
   void flushIfDue(int ready, int inFlight) {
@@ -73,8 +72,8 @@ final class Proposer {
     } else if (count > 0 && count >= ready && !hasTimer) {
       hasTimer = true;
       List<Step> waiting = steps;
-      reign.later(
-          LINGER_MILLIS,
+      term.later(
+          LINGER,
           () -> {
             if (steps == waiting) {
               flush();
@@ -89,14 +88,15 @@ final class Proposer {
     if (steps.isEmpty()) {
       return;
     }
-    List<LongConsumer> waiting = callbacks;
+    List<Consumer<StepResult>> waiting = callbacks;
+    List<Step> proposed = steps;
     int proposedBytes = bytes;
-    reign.propose(
+    term.propose(
         new AdvanceGroup(group.name(), group.epoch(), steps),
         outcome -> {
           uncommittedBytes -= proposedBytes;
           for (int i = 0; i < waiting.size(); i++) {
-            waiting.get(i).accept(outcome.id(i));
+            waiting.get(i).accept(StepResult.decode(proposed.get(i), outcome.id(i)));
           }
         });
     steps = new ArrayList<>();

@@ -7,12 +7,12 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 
 /**
- * Messages of a lane that were read before their turn, by rising id. One scan of small messages is
+ * Messages of a queue that were read before their turn, by rising id. One scan of small messages is
  * cheaper than a read for each. Only touched on the dispatcher's thread.
  */
 final class ReadAhead {
 
-  /** Most heap that a lane keeps between its turns. */
+  /** Most heap that a queue keeps between its turns. */
   static final int MAX_BYTES = 4096;
 
   /** Heap bytes of a message beside its frame. */

@@ -92,8 +92,8 @@ public final class Matches implements ApplyListener, AutoCloseable {
     SubjectPattern pattern = SubjectPattern.accepted(question.getPattern());
     ShardPosition from = question.getFrom();
     return from.getUntilMillis() != 0
-        ? CompletableFuture.supplyAsync(
-            () -> new SweepRead(shard, pattern, from).messages(), sweeps)
+        ? reach(shard, from.getUntilMillis())
+            .thenApplyAsync(reached -> new SweepRead(shard, pattern, from).messages(), sweeps)
         : follow(
             shard,
             pattern,
@@ -132,6 +132,13 @@ public final class Matches implements ApplyListener, AutoCloseable {
         arrival.close();
       }
     }
+  }
+
+  /** Catches up if a sweep began at a replica that was further. */
+  private static CompletableFuture<Void> reach(ReplicatedShard shard, long timeMillis) {
+    return shard.reader().lastTimeMillis() < timeMillis
+        ? shard.local().readBarrier()
+        : completedFuture(null);
   }
 
   private static MatchAnswer nothingBefore(JournalPosition next) {

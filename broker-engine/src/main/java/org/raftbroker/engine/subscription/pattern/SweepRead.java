@@ -45,9 +45,6 @@ final class SweepRead {
   }
 
   MatchAnswer messages() {
-    if (shard.reader().lastTimeMillis() < position.getUntilMillis()) {
-      shard.local().readBarrier().join(); // the sweep began at a replica that was further
-    }
     // Clients keep positions, so this one may name any subject.
     if (position.getNextId() > 0 && pattern.matches(Subject.accepted(position.getSubject()))) {
       read(Subject.accepted(position.getSubject()), position.getNextId());

@@ -53,6 +53,7 @@ import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
+import org.raftbroker.proto.peer.GetGroupQuestion;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
@@ -65,7 +66,7 @@ import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
 /**
- * One dispatcher with a real store, and workers that speak its frames. It has room for 64 lanes.
+ * One dispatcher with a real store, and workers that speak its frames. It has room for 64 subjects.
  */
 final class DispatcherTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
@@ -73,7 +74,7 @@ final class DispatcherTest {
 
   private final LeaderOfOne leader;
   private final Dispatcher dispatcher;
-  private final Scheduler census = SystemScheduler.create("census", 1);
+  private final Scheduler counting = SystemScheduler.create("counting", 1);
   private final AtomicLong skippedNanos = new AtomicLong();
   private final AtomicLong frozenNanos = new AtomicLong();
   private long sessions;
@@ -85,12 +86,11 @@ final class DispatcherTest {
             leader.shard,
             leader,
             new ClockedScheduler(
-                census,
+                counting,
                 () ->
                     (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
                         + skippedNanos.get()),
-            256,
-            census);
+            256 * MemoryLimits.SUBJECT_BYTES);
     leader.listen(messages -> dispatcher.onApplied());
     dispatcher.start();
   }
@@ -98,7 +98,7 @@ final class DispatcherTest {
   @AfterEach
   void close() {
     dispatcher.close();
-    census.close();
+    counting.close();
     leader.close();
   }
 
@@ -251,7 +251,7 @@ final class DispatcherTest {
     assertThat(names(idle.next()))
         .as("what no worker can hold does not wait")
         .containsExactly("new#1");
-    skippedNanos.addAndGet(Reign.GRACE_NANOS);
+    skippedNanos.addAndGet(LeaderTerm.GRACE_NANOS);
     assertThat(idle.next())
         .extracting(Lease::getSubject, Lease::getAttempt)
         .containsExactly("orphan", 1);
@@ -267,7 +267,7 @@ final class DispatcherTest {
     worker.awaitIdle(Idle.NOTHING_NEW);
 
     leader.loseMajority();
-    skippedNanos.addAndGet(Reign.GRACE_NANOS - 1);
+    skippedNanos.addAndGet(LeaderTerm.GRACE_NANOS - 1);
     worker.awaitIdle(Idle.NO_QUORUM);
     leader.publish(Stream.of("a"));
 
@@ -553,7 +553,9 @@ final class DispatcherTest {
     worker.finish(25);
 
     long ticks =
-        1 + Duration.ofNanos(System.nanoTime() - beginNanos).toMillis() / Dispatcher.TICK_MILLIS;
+        1
+            + Duration.ofNanos(System.nanoTime() - beginNanos).toMillis()
+                / SubjectScheduler.TICK.toMillis();
     assertThat(leader.shard.reader().journalEnd().logIndex() - indexBefore)
         .isBetween(1L, ticks + 1);
   }
@@ -567,7 +569,7 @@ final class DispatcherTest {
     assertThat(describe().getCount().getStoppedSubjects()).isEqualTo(1);
     worker.awaitIdle(Idle.SUBJECTS_STOPPED);
 
-    assertThat(step(Step.Kind.DROP, 1).getNumber()).isEqualTo(1);
+    assertThat(step(Step.Kind.DROP, 1).getApplied()).isTrue();
     Lease second = worker.next();
     assertThat(step(Step.Kind.SEEK, 4).getRefusal().getReason()).isEqualTo("ID_INVALID");
     step(Step.Kind.SEEK, 1);
@@ -613,8 +615,8 @@ final class DispatcherTest {
             ask(question ->
                     question.setReplace(
                         CommandCodec.toProto(new ReplaceGroup("g", revision, group))))
-                .getNumber())
-        .isEqualTo(1);
+                .getApplied())
+        .isTrue();
   }
 
   /** Describes the group after the steps so far, even if a count is slow. */
@@ -624,7 +626,9 @@ final class DispatcherTest {
         .pollDelay(Duration.ZERO)
         .atMost(BOUND)
         .until(
-            () -> ask(question -> question.setDescribe(true)).getGroups(0),
+            () ->
+                ask(question -> question.setGet(GetGroupQuestion.newBuilder().setCount(true)))
+                    .getGroups(0),
             state -> state.getCount().getCountedAtMillis() >= askedMillis);
   }
 

@@ -9,22 +9,22 @@ import org.raftbroker.proto.peer.SettleStatus;
  * The results of the settlements of one request, which become known one by one. Only touched on the
  * dispatcher's thread.
  */
-final class Verdicts {
+final class SettleResults {
   /** Completes when all are known. */
   final CompletableFuture<List<SettleStatus>> all = new CompletableFuture<>();
 
-  private final SettleStatus[] verdicts;
+  private final SettleStatus[] results;
   private int unknown;
 
-  Verdicts(int count) {
-    verdicts = new SettleStatus[count];
+  SettleResults(int count) {
+    results = new SettleStatus[count];
     unknown = count;
   }
 
-  void set(int position, SettleStatus verdict) {
-    verdicts[position] = verdict;
+  void set(int position, SettleStatus result) {
+    results[position] = result;
     if (--unknown == 0) {
-      all.complete(Arrays.asList(verdicts));
+      all.complete(Arrays.asList(results));
     }
   }
 }

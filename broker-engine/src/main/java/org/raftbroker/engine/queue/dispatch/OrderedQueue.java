@@ -5,20 +5,20 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.message.Subject;
 
 /**
- * A subject with one run at a time. The next one begins only after the settlements of the last are
- * committed: otherwise, a new leader could deliver a message after its successor.
+ * A subject with one batch at a time. The next one begins only after the settlements of the last
+ * are committed: otherwise, a new leader could deliver a message after its successor.
  */
-final class OrderedLane extends Lane {
+final class OrderedQueue extends SubjectQueue {
   private Next delayed = new Next(0, 0);
 
-  OrderedLane(Subject subject, Cursor cursor) {
+  OrderedQueue(Subject subject, Cursor cursor) {
     super(subject, cursor);
   }
 
   @Override
   @Nullable Next next(long nowMillis) {
     long id = cursor.firstId();
-    if (!taken.isEmpty() || cursor.isStopped() || id > head) {
+    if (hasTakenIds() || cursor.isStopped() || id > head()) {
       return null;
     }
     return new Next(id, Math.max(dueMillis(id), delayed.id() == id ? delayed.dueMillis() : 0));

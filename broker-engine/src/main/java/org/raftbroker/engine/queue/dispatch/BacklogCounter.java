@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
  * Counts the backlog of a shard's groups from the store, also of those without workers. A counter
  * in the log would make each publish pay for each group. Any thread; nothing blocks.
  */
-final class Census {
-  private static final Logger log = LoggerFactory.getLogger(Census.class);
+final class BacklogCounter {
+  private static final Logger log = LoggerFactory.getLogger(BacklogCounter.class);
 
   private static final long PERIOD_MILLIS = 5_000;
 
@@ -58,7 +58,7 @@ final class Census {
   // Until when the last count of a large group must do, by epoch.
   private final Map<Long, Long> restNanos = new ConcurrentHashMap<>();
 
-  Census(ReplicatedShard shard, InstantSource clock, Scheduler threads) {
+  BacklogCounter(ReplicatedShard shard, InstantSource clock, Scheduler threads) {
     this.shard = shard;
     this.clock = clock;
     this.threads = threads;

@@ -9,18 +9,20 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 
 /**
- * A subject with many runs at a time. Messages that have returned and are due go before new ones.
+ * A subject with many batches at a time. Messages that have returned and are due go before new
+ * ones.
  */
-final class UnorderedLane extends Lane {
+final class UnorderedQueue extends SubjectQueue {
   /** Heap of an entry of {@link #returned}. */
   private static final int NEXT_BYTES = 40;
 
-  /** The heap of a few unsettled ids, which is a part of every lane's share. */
+  /** The heap of a few unsettled ids, which is a part of every queue's share. */
   private static final int USUAL_BYTES = 128;
 
   private final Group group;
 
-  // Unsettled ids below newId that no run has. Entries that a run or a claim has made obsolete are
+  // Unsettled ids below newId that no batch has. Entries that a batch or a claim has made obsolete
+  // are
   // removed when they reach the front.
   private final Queue<Next> returned =
       new PriorityQueue<>(1, Comparator.comparingLong(Next::dueMillis).thenComparingLong(Next::id));
@@ -28,7 +30,7 @@ final class UnorderedLane extends Lane {
   // The lowest id that was never considered.
   private long newId;
 
-  UnorderedLane(Group group, Subject subject, Cursor cursor) {
+  UnorderedQueue(Group group, Subject subject, Cursor cursor) {
     super(subject, cursor);
     this.group = group;
   }
@@ -48,10 +50,10 @@ final class UnorderedLane extends Lane {
   private void passKnownIds() {
     if (newId <= cursor.passedId()) {
       cursor.open(newId).forEach(open -> returned.add(new Next(open.id(), open.dueMillis())));
-      head = Math.max(head, cursor.passedId());
+      learnHead(cursor.passedId());
       newId = cursor.passedId() + 1;
     }
-    while (taken.contains(newId)) {
+    while (isTaken(newId)) {
       newId++;
     }
   }

@@ -1,0 +1,243 @@
+package org.raftbroker.engine.queue.dispatch;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.Scheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One leadership of a shard: when it may lease, and its way to the log. After any failure it ends
+ * as a whole, as after an election: one way to recover, and one that every election tests. Its
+ * tasks do not run after its end.
+ *
+ * <p>Two rules keep an old and a new leader from leasing the same message. The new one holds back
+ * older messages for {@link #GRACE_NANOS}. The old one leases only for a shorter time after a
+ * majority has confirmed it (Gray and Cheriton, Leases, 1989).
+ *
+ * <p>Only touched on the dispatcher's thread, except for {@link #execute}.
+ */
+final class LeaderTerm {
+  private static final Logger log = LoggerFactory.getLogger(LeaderTerm.class);
+
+  /**
+   * With the election, longer than a worker takes to leave a silent node and state what it holds.
+   */
+  static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private static final long CONFIRMED_NANOS = TimeUnit.SECONDS.toNanos(4);
+  private static final long CONFIRM_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** A token is a random number of the term, and then the number of the batch. */
+  private static final int BATCH_BITS = 38;
+
+  final ReplicatedShard shard;
+  final ShardReader reader;
+  final Scheduler thread;
+
+  private final InstantSource clock;
+  private final long raftTerm;
+  private final long beganNanos;
+  private final long beganLogMillis;
+  private final long tokenPrefix;
+  private final Set<Consumer<BrokerException>> endListeners = new LinkedHashSet<>();
+  private CompletableFuture<?> lastProposal = completedFuture(null);
+  private long batches;
+  private long confirmedNanos;
+  private boolean confirming;
+  private boolean over;
+
+  private LeaderTerm(ReplicatedShard shard, long raftTerm, InstantSource clock, Scheduler thread) {
+    this.shard = shard;
+    this.reader = shard.reader();
+    this.raftTerm = raftTerm;
+    this.clock = clock;
+    this.thread = thread;
+    this.tokenPrefix = thread.random().nextLong(1, 1L << (Long.SIZE - 1 - BATCH_BITS));
+    this.beganNanos = nanos();
+    this.confirmedNanos = beganNanos - CONFIRMED_NANOS;
+    this.beganLogMillis = reader.journalEnd().timeMillis();
+  }
+
+  /** Returns a new term; null unless this node leads. */
+  static @Nullable LeaderTerm begin(ReplicatedShard shard, InstantSource clock, Scheduler thread) {
+    OptionalLong raftTerm = shard.leadingTerm();
+    try {
+      return raftTerm.isEmpty() ? null : new LeaderTerm(shard, raftTerm.getAsLong(), clock, thread);
+    } catch (StoreException e) {
+      return null; // the replica has just stopped, and has reported why
+    }
+  }
+
+  /** Ends the term if this node no longer leads in it, and returns whether it continues. */
+  boolean continues() {
+    if (!over && !shard.leadingTerm().equals(OptionalLong.of(raftTerm))) {
+      end("its leader has changed");
+    }
+    return !over;
+  }
+
+  /** Returns whether its last steps may still change cursors that a new term would have read. */
+  boolean isProposing() {
+    return !lastProposal.isDone();
+  }
+
+  long nanos() {
+    return thread.nanoTime();
+  }
+
+  /** Returns the time of the cluster. */
+  long millis() {
+    return clock.millis();
+  }
+
+  // -- leases
+
+  /** Returns whether workers of an earlier leader may still state what they hold. */
+  boolean isNew() {
+    return nanos() - beganNanos < GRACE_NANOS;
+  }
+
+  boolean mayBeHeld(StoredMessage message) {
+    return isNew() && MessageFrame.publishedAtMillis(message.frame()) <= beganLogMillis;
+  }
+
+  /** Returns whether no other leader can be leasing older messages yet. */
+  boolean isConfirmed() {
+    return nanos() - confirmedNanos < CONFIRMED_NANOS;
+  }
+
+  /** Keeps {@link #isConfirmed} true while a majority follows. Call it regularly. */
+  void confirmIfDue() {
+    if (!confirming && nanos() - confirmedNanos > CONFIRM_EVERY_NANOS) {
+      confirming = true;
+      confirm(() -> confirming = false, failure -> confirming = false);
+    }
+  }
+
+  /**
+   * Runs a task once a majority has confirmed this leader, so that its store has everything that
+   * was acknowledged before.
+   */
+  void confirm(Runnable then, Consumer<Throwable> otherwise) {
+    long askedNanos = nanos();
+    when(
+        shard.local().readBarrier(),
+        (done, failure) -> {
+          if (failure != null) {
+            otherwise.accept(failure);
+          } else if (continues()) {
+            confirmedNanos = askedNanos - confirmedNanos > 0 ? askedNanos : confirmedNanos;
+            then.run();
+          }
+        });
+  }
+
+  long nextToken() {
+    return tokenPrefix << BATCH_BITS | (++batches & ((1L << BATCH_BITS) - 1));
+  }
+
+  boolean hasGranted(long token) {
+    return token >>> BATCH_BITS == tokenPrefix;
+  }
+
+  // -- the log, and other threads
+
+  /**
+   * Proposes a command. If its outcome stays unknown, the term ends, because memory may then differ
+   * from the log.
+   */
+  void propose(Command command, Consumer<Outcome> committed) {
+    CompletableFuture<Outcome> proposal = shard.propose(command);
+    lastProposal = proposal;
+    when(
+        proposal,
+        (outcome, failure) -> {
+          if (outcome == null) {
+            end("it could not commit");
+          } else {
+            committed.accept(outcome);
+          }
+        });
+  }
+
+  /**
+   * Runs a callback when a future is complete, but never at once: earlier results may still wait
+   * for the thread.
+   */
+  <T extends @Nullable Object> void when(
+      CompletableFuture<T> future, BiConsumer<@Nullable T, @Nullable Throwable> then) {
+    var unused =
+        future.whenComplete((result, failure) -> execute(() -> then.accept(result, failure)));
+  }
+
+  void later(Duration delay, Runnable task) {
+    thread.schedule(delay, () -> run(task));
+  }
+
+  void execute(Runnable task) {
+    thread.execute(() -> run(task));
+  }
+
+  /** Runs a task now, and ends the term if it fails. */
+  void run(Runnable task) {
+    try {
+      if (!over) {
+        task.run();
+      }
+    } catch (StoreException | BrokerException e) {
+      log.atWarn()
+          .addKeyValue("shard", shard.number())
+          .addKeyValue("why", e.getMessage())
+          .log("groups cannot be served; starting over");
+      end(String.valueOf(e.getMessage()));
+    } catch (RuntimeException e) {
+      end("it failed unexpectedly");
+      throw e;
+    }
+  }
+
+  // -- the end
+
+  /** Passes the reason for the end to a listener. Later listeners come first. */
+  void onEnd(Consumer<BrokerException> listener) {
+    endListeners.add(listener);
+  }
+
+  /** Fails a future if the term ends before it is complete. */
+  void failOnEnd(CompletableFuture<?> response) {
+    Consumer<BrokerException> fail = response::completeExceptionally;
+    onEnd(fail);
+    when(response, (result, failure) -> endListeners.remove(fail));
+  }
+
+  void end(String why) {
+    over = true;
+    BrokerException reason = Refusals.noLeader(shard.number(), why);
+    // Requests fail before the queues refuse their settlements, so that callers ask the next
+    // leader.
+    new ArrayDeque<>(endListeners)
+        .descendingIterator()
+        .forEachRemaining(listener -> listener.accept(reason));
+    endListeners.clear();
+  }
+}

@@ -1,0 +1,24 @@
+package org.raftbroker.group;
+
+/**
+ * What the log has done with a {@link Step}.
+ *
+ * @param resentId the id that an applied {@code RESEND} has published; otherwise 0
+ */
+public record StepResult(boolean isApplied, long resentId) {
+  public static final StepResult REJECTED = new StepResult(false, 0);
+  public static final StepResult APPLIED = new StepResult(true, 0);
+
+  /** Returns its form in the outcome of a log entry, which has one number for each step. */
+  public long encode() {
+    return isApplied ? Math.max(1, resentId) : 0;
+  }
+
+  /** Reverses {@link #encode} for the result of this step. */
+  public static StepResult decode(Step step, long encoded) {
+    if (encoded == 0) {
+      return REJECTED;
+    }
+    return step.kind() == Step.Kind.RESEND ? new StepResult(true, encoded) : APPLIED;
+  }
+}

@@ -1,0 +1,161 @@
+package org.raftbroker.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.Supplier;
+import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Changes one expression of the product's source, compiles it, and expects a seed to fail with the
+ * right words.
+ */
+@Tag("slow")
+final class PlantedBugsTest {
+  private static final String DISPATCH =
+      "broker-engine/src/main/java/org/raftbroker/engine/queue/dispatch/";
+
+  enum Bug {
+    NO_GRACE_PERIOD(
+        DISPATCH + "LeaderTerm",
+        "return isNew() &&",
+        "return false &&",
+        "two workers hold the same"),
+    /** The first seeds found this in the product: it leased what the next leader had committed. */
+    A_REPLACED_LEADER_LEASES(
+        DISPATCH + "GroupQueues",
+        "if (term.continues())",
+        "if (true)",
+        "two workers hold the same"),
+    CONFIRMED_BEFORE_THE_COMMIT(
+        DISPATCH + "SettleResults",
+        "results = new SettleStatus[count];",
+        "results = new SettleStatus[count]; all.complete(java.util.Collections.nCopies(count, SettleStatus.SETTLED));",
+        "a settled message returns|a failed attempt is forgotten"),
+    A_RETRY_HAS_NO_NAME(
+        "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",
+        "new Submission(origin, nextSequence++, command)",
+        "new Submission(Submission.NO_ORIGIN, 0, command)",
+        "a publish is applied twice"),
+    A_GAP_SKIPS_A_MESSAGE(
+        DISPATCH + "BatchReader",
+        "skip(queue, id, foundId - 1)",
+        "skip(queue, id, foundId)",
+        "a message overtakes|work is not finished"),
+    THE_GRACE_PERIOD_NEVER_ENDS(
+        DISPATCH + "GroupQueue", "scheduler.resumePostponed();", "", "work is not finished"),
+    SUBJECTS_HAVE_NO_LIMIT(
+        DISPATCH + "MemoryLimits",
+        "Math.min(MAX_SUBJECTS, inFlight() / 4)",
+        "1 << 20",
+        "too many subjects"),
+    CLOSED_WORKERS_STAY(
+        DISPATCH + "Workers",
+        "worker.isClosed() && worker.tokens().isEmpty()",
+        "false",
+        "memory is not freed");
+
+    private final String source;
+    private final String right;
+    private final String wrong;
+    private final String failure;
+
+    Bug(String source, String right, String wrong, String failure) {
+      this.source = source;
+      this.right = right;
+      this.wrong = wrong;
+      this.failure = failure;
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aSeedFinds(Bug bug, @TempDir Path directory)
+      throws IOException, ReflectiveOperationException {
+    compile(bug, directory);
+
+    Object search =
+        new BuggyClasses(directory)
+            .loadClass(FirstFailure.class.getName())
+            .getConstructor()
+            .newInstance();
+
+    assertThat(String.valueOf(((Supplier<?>) search).get())).containsPattern(bug.failure);
+  }
+
+  private static void compile(Bug bug, Path directory) throws IOException {
+    Path original = Path.of("../..", bug.source + ".java");
+    String text = Files.readString(original);
+    assertThat(text).as("the place for the bug").containsOnlyOnce(bug.right);
+    Path changed =
+        Files.writeString(
+            directory.resolve(original.getFileName()), text.replace(bug.right, bug.wrong));
+    int status =
+        ToolProvider.getSystemJavaCompiler()
+            .run(
+                null,
+                null,
+                null,
+                "-proc:none",
+                "-cp",
+                System.getProperty("java.class.path"),
+                "-d",
+                directory.toString(),
+                changed.toString());
+    assertThat(status).as("the compiler's exit code").isZero();
+  }
+
+  /** Describes the first of a thousand seeds that fails. */
+  public static final class FirstFailure implements Supplier<String> {
+    @Override
+    public String get() {
+      for (long seed = 1; seed <= 1_000; seed++) {
+        Throwable failure = Simulation.run(seed, line -> {}).failure();
+        if (failure != null) {
+          System.out.println("seed " + seed + ": " + failure);
+          return failure.toString();
+        }
+      }
+      return "no seed fails";
+    }
+  }
+
+  /** Loads the product again, with the classes of a directory instead of the original ones. */
+  private static final class BuggyClasses extends ClassLoader {
+    private final Path directory;
+
+    BuggyClasses(Path directory) {
+      super(PlantedBugsTest.class.getClassLoader());
+      this.directory = directory;
+    }
+
+    @Override
+    protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
+      if (!name.startsWith("org.raftbroker.") || name.startsWith("org.raftbroker.proto.")) {
+        return super.loadClass(name, resolve);
+      }
+      Class<?> loaded = findLoadedClass(name);
+      return loaded != null ? loaded : findClass(name);
+    }
+
+    @Override
+    protected Class<?> findClass(String name) throws ClassNotFoundException {
+      String file = name.replace('.', '/') + ".class";
+      Path buggy = directory.resolve(file);
+      try (InputStream in =
+          Files.exists(buggy) ? Files.newInputStream(buggy) : getResourceAsStream(file)) {
+        byte[] code = in.readAllBytes();
+        return defineClass(name, code, 0, code.length);
+      } catch (IOException e) {
+        throw new ClassNotFoundException(name, e);
+      }
+    }
+  }
+}
