@@ -117,9 +117,10 @@ final class BatchReader {
 
   private boolean isDeliverable(SubjectQueue queue, StoredMessage first, long nowMillis) {
     long deliverAtMillis = MessageFrame.deliverAtMillis(first.frame());
-    if (first.isExpiredAt(nowMillis)) {
+    boolean isExpired = first.isExpiredAt(nowMillis);
+    if (isExpired && !term.mayBeHeld(first)) {
       skip(queue, first.id(), first.id());
-    } else if (deliverAtMillis > nowMillis) {
+    } else if (!isExpired && deliverAtMillis > nowMillis) {
       queue.delay(first.id(), deliverAtMillis);
       // Only this queue knows the delays. If it were dropped before it has passed them all, the
       // next
@@ -168,6 +169,10 @@ final class BatchReader {
         read -> {
           long foundId =
               read.messages().isEmpty() ? read.completeTo() + 1 : read.messages().get(0).id();
+          if (foundId > id && mayBeHeldThoughRemoved(queue, id)) {
+            scheduler.postpone(queue);
+            return;
+          }
           skip(queue, id, foundId - 1);
           if (!read.messages().isEmpty()) {
             queue.ahead.replace(read.messages());
@@ -175,6 +180,16 @@ final class BatchReader {
             queue.delay(id, term.millis() + PAUSE_MILLIS); // the store is just writing the entry
           }
         });
+  }
+
+  /**
+   * Returns whether a skip could let the next message overtake one that a worker of the previous
+   * leader still processes.
+   */
+  private boolean mayBeHeldThoughRemoved(SubjectQueue queue, long id) {
+    return term.isNew()
+        && cursors.group().isOrdered()
+        && !term.reader.isReserved(queue.subject, id);
   }
 
   /** Blocks a subject until a read is complete, and then lets it continue its turn. */

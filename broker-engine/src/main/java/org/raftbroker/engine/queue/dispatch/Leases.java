@@ -186,7 +186,7 @@ final class Leases {
   private List<Lease> acceptable(SubjectQueue queue, List<Lease> claimed) {
     // Settled ids may be taken, too, but they only wait for their commit.
     boolean isHeld = cursors.group().isOrdered() && queue.isTaken(queue.cursor.firstId());
-    if (isHeld || queue.isBlocked() || queue.cursor.isStopped()) {
+    if (isHeld || queue.cursor.isStopped()) {
       return List.of();
     }
     List<Lease> leases = new ArrayList<>();

@@ -260,6 +260,23 @@ final class DispatcherTest {
     assertThat(idle.runs).isEmpty();
   }
 
+  /**
+   * A new leader skipped the purged message before its worker was back, and leased the next one.
+   */
+  @Test
+  void aNewLeaderKeepsTheLeaseOfAPurgedMessage() {
+    create(settings());
+    leader.publish(Stream.of("a", "a"));
+    Lease purged = new TestWorker(1).next();
+    leader.shard.purge(new Subject("a"), 1).join();
+
+    leader.elect();
+    TestWorker other = new TestWorker(1);
+    other.awaitIdle(Idle.NEW_LEADER);
+
+    assertThat(other.settle(purged, ACK)).isEqualTo(SettleStatus.SETTLED);
+  }
+
   @Test
   void aLeaderWithoutAMajorityStopsLeasingBeforeAnotherCanBegin() {
     create(settings());
