@@ -26,7 +26,6 @@ final class Linger {
   private volatile boolean scheduled;
 
   /**
-   * @param nanoTime {@link System#nanoTime}
    * @param sendWaiting called by the timer, without the owner's lock, when the time is over
    */
   Linger(Scheduler timer, Runnable sendWaiting) {

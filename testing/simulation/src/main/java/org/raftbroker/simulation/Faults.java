@@ -90,7 +90,7 @@ final class Faults {
   private void cutClient() {
     String client = world.anyOf(clients.hosts());
     boolean outward = world.chance(0.5);
-    Duration duration = aWhile();
+    Duration duration = world.between(50, LONGEST.toMillis());
     Node.IDS.forEach(node -> cut(outward ? client : node, outward ? node : client, duration));
     if (world.chance(0.5)) {
       transferLeadership();

@@ -45,6 +45,8 @@ final class SimulatedWorker {
   private final World world;
   private final Worker identity;
   private final BooleanSupplier hasFaults;
+  // Of the messages, so many take seconds.
+  private final double slowShare;
   // By token: what the handlers have not finished.
   private final Map<Long, Deque<DispatchedMessage>> batches = new LinkedHashMap<>();
   private final Set<Long> lost = new HashSet<>();
@@ -58,6 +60,7 @@ final class SimulatedWorker {
     this.cluster = cluster;
     this.world = cluster.world;
     this.hasFaults = hasFaults;
+this.slowShare = world.chance(0.25) ? 0.7 : 0.04;
     this.process = new SimulatedProcess(world, host);
     long session = world.random.nextLong() | 1;
     this.identity =
@@ -148,7 +151,7 @@ final class SimulatedWorker {
     double fate = hasFaults.getAsBoolean() ? world.random.nextDouble() : 1;
     Settlement.Builder settlement =
         Settlement.newBuilder().setLease(lease).setAction(Settlement.Action.ACK);
-    Duration work = world.between(0, fate < 0.04 ? 12_000 : fate < 0.1 ? 2_000 : 30);
+    Duration work = world.between(0, fate < slowShare ? 12_000 : fate < 0.1 ? 2_000 : 30);
     if (MessageFrame.decode(batch.element().getMessage().toByteArray())
         .getBody()
         .toStringUtf8()

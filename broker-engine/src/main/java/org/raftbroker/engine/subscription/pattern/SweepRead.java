@@ -35,13 +35,16 @@ final class SweepRead {
 
   /** Returns the beginning of a sweep from a time up to now. */
   static ShardPosition since(long timeMillis, ShardReader reader) {
-    long nowMillis = reader.lastTimeMillis();
-    // Only a journal that has just begun lacks a part of the current millisecond.
-    boolean hasNow = reader.journal(JournalPosition.at(nowMillis), subject -> false, 0) != null;
-    return ShardPosition.newBuilder()
-        .setTimeMillis(timeMillis)
-        .setUntilMillis(hasNow ? nowMillis : nowMillis + 1)
-        .build();
+    JournalPosition end = reader.journalEnd();
+    ShardPosition.Builder sweep = ShardPosition.newBuilder().setTimeMillis(timeMillis);
+    // The journal lacks a part of the current millisecond if it has just begun, or if a wrong clock has stopped the log's time.
+    boolean hasNow = reader.journal(JournalPosition.at(end.timeMillis()), subject -> false, 0) != null;
+    return (hasNow ? sweep.setUntilMillis(end.timeMillis()) : sweep.setUntilMillis(end.timeMillis() + 1).setLogIndex(end.logIndex())).build();
+  }
+
+  /** Returns where the journal takes over. Later entries may still get the last millisecond of the sweep. */
+  private JournalPosition end() {
+    return position.getLogIndex() == 0 ? JournalPosition.at(position.getUntilMillis()) : new JournalPosition(position.getUntilMillis() - 1, position.getLogIndex(), 0);
   }
 
   MatchAnswer messages() {
@@ -64,7 +67,7 @@ final class SweepRead {
     return answer
         .setNext(
             isOver
-                ? Matches.toProto(JournalPosition.at(position.getUntilMillis()))
+                ? Matches.toProto(end())
                 : position.build())
         .build();
   }

@@ -109,6 +109,21 @@ final class MatchesTest {
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
   }
 
+  /** After a sweep, the position was in the next millisecond, which a wrong clock had put an hour away. */
+  @Test
+  void aSweepMissesNothingWhileTheTimeOfTheLogStandsStill() {
+    leader.moveClock(Duration.ofHours(1));
+    leader.publish(Stream.of("orders.a"));
+    leader.moveClock(Duration.ofHours(-1));
+    fillJournal();
+    position = Matches.toProto(JournalPosition.at(0));
+    assertThat(readUpTo(1, 9)).containsExactly("orders.a#1");
+
+    leader.publish(Stream.of("orders.a"));
+
+    assertThat(readUpTo(1, 9)).containsExactly("orders.a#2");
+  }
+
   @Test
   void aPositionInTheFutureSkipsEarlierMessagesAlsoWhenItIsResumed() {
     long startMillis = leader.millis() + Duration.ofHours(1).toMillis();
