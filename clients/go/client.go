@@ -59,10 +59,10 @@ func (c *Client) Close() error {
 // PublishOption sets an optional field of a message.
 type PublishOption func(*contract.PublishRequest)
 
-// WithKey sets the idempotency key. All publishes with the same key happen once, even from different processes, so use
+// WithIdempotencyKey sets the idempotency key. All publishes with the same key happen once, even from different processes, so use
 // something that identifies the message in your own data. Without a key, the client generates one, which covers only its own
 // attempts.
-func WithKey(key string) PublishOption {
+func WithIdempotencyKey(key string) PublishOption {
 	return func(request *contract.PublishRequest) { request.IdempotencyKey = key }
 }
 

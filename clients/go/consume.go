@@ -29,7 +29,7 @@ var (
 )
 
 // Handler processes a message of a group. Returning nil acknowledges it. An error retries it after the group's backoff, with the
-// error's text as the reason; [RetryAfter], [Release] and [Park] choose other outcomes. The context ends with [ErrLeaseLost], or
+// error's text as the reason; [RetryAfter], [Release] and [DeadLetter] choose other outcomes. The context ends with [ErrLeaseLost], or
 // when [Client.Consume] returns, but not while the worker drains.
 type Handler func(context.Context, Delivery) error
 
@@ -70,7 +70,7 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 	defer end(nil)
 	w := &worker{
 		nodes: c.nodes, group: group, session: rand.Uint64() | 1, handler: handler, concurrency: 1, onStatus: func(*GroupStatus) {},
-		drainTimeout: defaultDrainTimeout, caller: ctx, life: life, changed: make(chan struct{}, 1), runs: runs{byToken: map[uint64]*run{}},
+		drainTimeout: defaultDrainTimeout, caller: ctx, life: life, changed: make(chan struct{}, 1), batches: batches{byToken: map[uint64]*batch{}},
 	}
 	for _, option := range options {
 		option(w)
@@ -82,7 +82,7 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 		return fmt.Errorf("the drain timeout is %s; it must be above 0", w.drainTimeout)
 	}
 	defer context.AfterFunc(ctx, func() {
-		w.change((*runs).drain)
+		w.change((*batches).drain)
 		select {
 		case <-time.After(w.drainTimeout):
 			end(errNotDrained)
@@ -103,7 +103,7 @@ func (c *Client) addWorker() bool {
 	return true
 }
 
-// worker receives runs and sends settlements, over a series of streams.
+// worker receives batches and sends settlements, over a series of streams.
 type worker struct {
 	nodes        *nodes
 	group        string
@@ -118,7 +118,7 @@ type worker struct {
 	changed chan struct{}
 
 	mutex    sync.Mutex
-	runs     runs
+	batches  batches
 	handling int
 	// connected is whether the current stream has had a frame.
 	connected bool
@@ -132,9 +132,9 @@ func (w *worker) run() error {
 		err := w.consumeAt(node, reconnects, retries.allowance(0))
 		w.nodes.release(node)
 		var served, drained bool
-		w.change(func(r *runs) {
+		w.change(func(b *batches) {
 			served, w.connected = w.connected, false
-			drained = r.draining && len(r.byToken) == 0
+			drained = b.draining && len(b.byToken) == 0
 		})
 		if err == nil {
 			return nil
@@ -198,11 +198,11 @@ func (w *worker) send(ctx context.Context, stream contract.Broker_ConsumeClient,
 		self.Name = fmt.Sprintf("%.100s:%d", host, os.Getpid())
 	}
 	w.mutex.Lock()
-	self.Held = w.runs.resume()
+	self.Held = w.batches.resume()
 	w.mutex.Unlock()
 	for drained := false; ctx.Err() == nil; self = nil {
 		w.mutex.Lock()
-		frame := &contract.ConsumeRequest{Worker: self, Settlements: w.runs.nextFrame(), Drain: w.runs.draining}
+		frame := &contract.ConsumeRequest{Worker: self, Settlements: w.batches.nextFrame(), Drain: w.batches.draining}
 		idle := w.handling == 0
 		w.mutex.Unlock()
 		switch {
@@ -224,17 +224,17 @@ func (w *worker) send(ctx context.Context, stream contract.Broker_ConsumeClient,
 
 func (w *worker) receive(frame *contract.ConsumeResponse, node *node) {
 	count := 0
-	w.change(func(r *runs) {
+	w.change(func(b *batches) {
 		w.connected = true
-		for _, run := range frame.GetRuns() {
-			count += len(run.GetMessages())
-			r.add(run)
+		for _, batch := range frame.GetBatches() {
+			count += len(batch.GetMessages())
+			b.add(batch)
 		}
 		for _, token := range frame.GetLost() {
-			r.lose(token)
+			b.lose(token)
 		}
 		for _, result := range frame.GetResults() {
-			r.answer(result)
+			b.answer(result)
 		}
 	})
 	w.nodes.report(node, Event{Method: consumeMethod, Count: count})
@@ -249,14 +249,14 @@ func (w *worker) receive(frame *contract.ConsumeResponse, node *node) {
 }
 
 // change changes the state under the mutex, and then starts and sends what has become possible.
-func (w *worker) change(change func(*runs)) {
+func (w *worker) change(change func(*batches)) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	change(&w.runs)
-	for w.connected && w.handling < w.concurrency && len(w.runs.waiting) > 0 && w.caller.Err() == nil {
+	change(&w.batches)
+	for w.connected && w.handling < w.concurrency && len(w.batches.waiting) > 0 && w.caller.Err() == nil {
 		w.handling++
 		ctx, cancel := context.WithCancelCause(w.life)
-		leased := w.runs.start(cancel)
+		leased := w.batches.start(cancel)
 		go func() {
 			defer cancel(nil)
 			w.handle(ctx, leased)
@@ -272,8 +272,8 @@ func (w *worker) handle(ctx context.Context, leased *contract.LeasedMessage) {
 	lease := leased.GetLease()
 	delivery := Delivery{messageOf(leased.GetMessage()), int(lease.GetAttempt()), leased.GetLastFailure(), lease, w}
 	settlement := settlementOf(lease, w.handler(ctx, delivery))
-	w.change(func(r *runs) {
+	w.change(func(b *batches) {
 		w.handling--
-		r.finish(settlement)
+		b.finish(settlement)
 	})
 }

@@ -29,7 +29,7 @@ type Delivery struct {
 // Extend begins the lease again, without waiting for an answer; 0: the group's lease. The worker never does this by itself,
 // because the lease is the timeout for a handler that hangs.
 func (d Delivery) Extend(lease time.Duration) {
-	d.worker.change(func(r *runs) { r.extend(settlementOf(d.lease, outcome{contract.Settlement_EXTEND, lease, nil})) })
+	d.worker.change(func(b *batches) { b.extend(settlementOf(d.lease, outcome{contract.Settlement_EXTEND, lease, nil})) })
 }
 
 // RetryAfter returns an error with which a handler chooses the delay of the retry, up to 366 days; 0: the group's backoff.
@@ -40,8 +40,8 @@ func RetryAfter(delay time.Duration, reason error) error {
 // Release returns an error with which a handler gives its message back for a delay of up to 366 days, without counting an attempt.
 func Release(delay time.Duration) error { return outcome{contract.Settlement_RELEASE, delay, nil} }
 
-// Park returns an error with which a handler makes its message a dead letter, without further attempts.
-func Park(reason error) error { return outcome{contract.Settlement_PARK, 0, reason} }
+// DeadLetter returns an error with which a handler makes its message a dead letter, without further attempts.
+func DeadLetter(reason error) error { return outcome{contract.Settlement_DEAD_LETTER, 0, reason} }
 
 type outcome struct {
 	action contract.Settlement_Action
@@ -61,19 +61,25 @@ func (o outcome) Unwrap() error { return o.reason }
 // settlementOf converts what a handler has returned.
 func settlementOf(lease *contract.Lease, err error) *contract.Settlement {
 	if err == nil {
-		return &contract.Settlement{Lease: lease, Action: contract.Settlement_DONE}
+		return &contract.Settlement{Lease: lease, Action: contract.Settlement_ACK}
 	}
 	chosen, ok := errors.AsType[outcome](err)
 	if !ok {
 		chosen.action = contract.Settlement_RETRY
 	}
-	return &contract.Settlement{
+	settlement := &contract.Settlement{
 		Lease:  lease,
 		Action: chosen.action,
-		Millis: millisOf(min(max(chosen.delay, 0), longestDelay)),
 		// Nodes keep 256 characters, and protobuf refuses text that is not UTF-8.
 		Reason: strings.ToValidUTF8(fmt.Sprintf("%.256s", err.Error()), "?"),
 	}
+	millis := millisOf(min(max(chosen.delay, 0), longestDelay))
+	if chosen.action == contract.Settlement_EXTEND {
+		settlement.LeaseMillis = millis
+	} else {
+		settlement.DelayMillis = millis
+	}
+	return settlement
 }
 
 // millisOf rounds up to whole milliseconds.

@@ -48,7 +48,7 @@ async function handle(group: string, message: Delivery): Promise<void> {
   if (body === "fail") {
     throw new Error("boom");
   } else if (body === "choose" && message.attempt > 1) {
-    message.park("hopeless");
+    message.deadLetter("hopeless");
   } else if (body === "choose") {
     released ? message.retry("later", 1) : message.release();
     released = true;
@@ -82,7 +82,10 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
     trace = { traceparent };
   },
   publish: (subject, body, key, millis) =>
-    client.publish(subject, body, { key, expirationSeconds: Number(millis) / 1000 }),
+    client.publish(subject, body, {
+      idempotencyKey: key,
+      expirationSeconds: Number(millis) / 1000,
+    }),
   cancel(subject) {
     const signal = AbortSignal.timeout(100);
     return client.publish(subject, "", { signal }).catch((error) => error === signal.reason);
@@ -110,8 +113,8 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
       JSON.parse('{"__proto__": "v"}'),
     ];
     for (const options of [
-      { key: {} },
-      { key: "\ud800" },
+      { idempotencyKey: {} },
+      { idempotencyKey: "\ud800" },
       ...headers.map((headers) => ({ headers })),
     ]) {
       await rejects(client.publish(subject, "", options as never), TypeError);

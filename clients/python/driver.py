@@ -92,7 +92,9 @@ class Driver:
                 TRACE.set({"traceparent": subject})
             case "publish":
                 seconds = int(rest[2]) / 1000
-                return await result(self.client.publish(subject, rest[0], key=rest[1], expiration_seconds=seconds))
+                return await result(
+                    self.client.publish(subject, rest[0], idempotency_key=rest[1], expiration_seconds=seconds)
+                )
             case "cancel":
                 return await self.cancel(subject)
             case "stream":
@@ -192,8 +194,8 @@ class Driver:
             return [answer.result() for answer in [blocking.publish(subject, str(body)) for body in bodies]]
 
     async def awkward(self, subject: str) -> str:
-        refused: list[Any] = [(None, {}), (bytearray(1), {}), ("\ud800", {}), ("", {"key": 0})]
-        for body, options in [*refused, ("", {"key": "\ud800"}), ("", {"headers": {"h": "\ud800"}})]:
+        refused: list[Any] = [(None, {}), (bytearray(1), {}), ("\ud800", {}), ("", {"idempotency_key": 0})]
+        for body, options in [*refused, ("", {"idempotency_key": "\ud800"}), ("", {"headers": {"h": "\ud800"}})]:
             with suppress(TypeError, ValueError):
                 return f"accepted {await result(self.client.publish(subject, body, **options))}: {body!a} {options!a}"
         if isinstance(client := self.client, Client):
@@ -231,7 +233,7 @@ class Driver:
                 case b"fail":
                     raise RuntimeError("boom")
                 case b"choose" if message.attempt > 1:
-                    message.park("hopeless")
+                    message.dead_letter("hopeless")
                 case b"choose":
                     message.retry("later", 0.001) if self.released else message.release()
                     self.released = True

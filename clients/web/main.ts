@@ -173,7 +173,7 @@ class Publishing {
     const again = this.uncertain?.subject === subject && this.uncertain.line === line;
     const attempt = again ? this.uncertain! : { subject, line, key: newKey() };
     this.uncertain = attempt;
-    const id = await client.publish(subject, line, { key: attempt.key });
+    const id = await client.publish(subject, line, { idempotencyKey: attempt.key });
     this.uncertain = undefined;
     return id;
   }

@@ -3,7 +3,7 @@ import { type Attempt, StreamEnded } from "./attempt.js";
 import { Broker, type ConsumeRequestSchema, type Worker as Self } from "./contract/broker_pb.js";
 import { Worker } from "./worker.js";
 
-/** A worker in Node.js: runs and settlements share a Consume stream. */
+/** A worker in Node.js: batches and settlements share a Consume stream. */
 export class ConsumeWorker extends Worker {
   protected readonly method = Broker.method.consume;
   /** The attempt whose stream was half-closed after draining. */
@@ -28,12 +28,12 @@ export class ConsumeWorker extends Worker {
     attempt: Attempt,
     worker: Self,
   ): AsyncGenerator<MessageInitShape<typeof ConsumeRequestSchema>> {
-    let drain = this.runs.draining;
+    let drain = this.batches.draining;
     yield { worker, drain };
     while (!attempt.signal.aborted) {
-      const settlements = this.runs.nextFrame();
-      if (settlements.length > 0 || drain !== this.runs.draining) {
-        drain = this.runs.draining;
+      const settlements = this.batches.nextFrame();
+      if (settlements.length > 0 || drain !== this.batches.draining) {
+        drain = this.batches.draining;
         yield { settlements, drain };
       } else if (drain && this.handling === 0) {
         this.left = attempt;

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import {
   type Lease,
   type Settlement,
-  type Settlement_Action,
+  Settlement_Action,
   SettlementSchema,
 } from "./contract/broker_pb.js";
 import type { Message } from "./message.js";
@@ -11,7 +11,7 @@ const LONGEST_MILLIS = 366 * 24 * 3_600_000;
 const REASON_CHARACTERS = 256;
 
 /**
- * One attempt to process a message of a group. `retry`, `release` and `park` choose the outcome. The last choice is sent when
+ * One attempt to process a message of a group. `retry`, `release` and `deadLetter` choose the outcome. The last choice is sent when
  * the handler ends, even if it throws. Times are limited to 0 to 366 days.
  */
 export interface Delivery extends Message {
@@ -21,12 +21,12 @@ export interface Delivery extends Message {
   readonly lastFailure: string;
   /** Aborted if the lease is lost or the worker has failed, so that another worker may get the message. */
   readonly signal: AbortSignal;
-  /** Counts the attempt as failed. The message returns after the delay, by default the group's backoff, or is parked. */
+  /** Counts the attempt as failed. The message returns after the delay, by default the group's backoff, or becomes a dead letter. */
   retry(reason: string, delayMillis?: number): void;
   /** Returns the message to the group after the delay, without counting an attempt. */
   release(delayMillis?: number): void;
   /** Makes the message a dead letter, without further attempts. */
-  park(reason: string): void;
+  deadLetter(reason: string): void;
   /**
    * Begins the lease again, by default with the group's, without waiting for an answer. The worker never does this by itself,
    * because the lease is the timeout for a handler that hangs.
@@ -46,10 +46,11 @@ export function settlementOf(
   millis = 0,
   reason = "",
 ): Settlement {
+  const time = BigInt(Math.ceil(Math.min(Math.max(millis, 0), LONGEST_MILLIS)));
   return create(SettlementSchema, {
     lease,
     action,
-    millis: BigInt(Math.ceil(Math.min(Math.max(millis, 0), LONGEST_MILLIS))),
+    ...(action === Settlement_Action.EXTEND ? { leaseMillis: time } : { delayMillis: time }),
     reason: String(reason).slice(0, REASON_CHARACTERS),
   });
 }

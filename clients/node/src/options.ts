@@ -36,7 +36,7 @@ export interface PublishOptions {
    * The idempotency key. All publishes with the same key happen once, even from different processes, so use something that
    * identifies the message in your own data. Without a key, the client generates one, which covers only its own attempts.
    */
-  readonly key?: string;
+  readonly idempotencyKey?: string;
   /** Delivered with the message unchanged. */
   readonly headers?: Readonly<Record<string, string>>;
   /** When the message becomes unreadable, rounded up to whole seconds; 0: never. */

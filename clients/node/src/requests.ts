@@ -66,7 +66,8 @@ export class Requests {
       subject: checked("the subject", subject),
       body: bytesOf(body),
       idempotencyKey:
-        checked("the key", options.key ?? "") || `#${this.origin}-${(++this.count).toString(36)}`,
+        checked("the idempotency key", options.idempotencyKey ?? "") ||
+        `#${this.origin}-${(++this.count).toString(36)}`,
       headers: { ...checkedHeaders(headers), ...checkedHeaders(options.headers ?? {}) },
       expirationSeconds: Math.ceil(seconds),
       ...(options.expectedLastId !== undefined && {

@@ -4,7 +4,7 @@ import { CommonClient } from "./client.js";
 import type { Handler } from "./delivery.js";
 import type { Node } from "./nodes.js";
 import type { ClientOptions, ConsumeOptions } from "./options.js";
-import { TakeWorker } from "./take.js";
+import { ReceiveWorker } from "./receive.js";
 
 export { Code } from "@connectrpc/connect";
 export { type GroupStatus, GroupStatus_Idle as Idle } from "./contract/broker_pb.js";
@@ -22,7 +22,7 @@ export class Client extends CommonClient {
   }
 
   async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
-    await this.work(new TakeWorker(this.nodes, group, "", handler, options));
+    await this.work(new ReceiveWorker(this.nodes, group, "", handler, options));
   }
 }
 

@@ -1,6 +1,7 @@
 import { create, type DescMethod } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { Attempt } from "./attempt.js";
+import { Batches } from "./batches.js";
 import {
   Settlement_Action as Action,
   type ConsumeResponse,
@@ -16,13 +17,12 @@ import { messageOf } from "./message.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { ConsumeOptions } from "./options.js";
 import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
-import { Runs } from "./runs.js";
 
 const FATAL = [Code.InvalidArgument, Code.NotFound, Code.PermissionDenied, Code.Unauthenticated];
 
 /** Passes the messages of a group to a handler, over a series of streams. Subclasses send the settlements. */
 export abstract class Worker {
-  protected readonly runs = new Runs();
+  protected readonly batches = new Batches();
   protected handling = 0;
   /** Whether the current stream has had a frame. */
   protected connected = false;
@@ -72,7 +72,7 @@ export abstract class Worker {
 
   /** Starts no further message. The worker ends when all settlements have results, or after the drain timeout. */
   readonly drain = (): void => {
-    this.runs.drain();
+    this.batches.drain();
     this.deadline ??= setTimeout(() => {
       const text = "the worker has not drained in time; its messages may be delivered again";
       const late = new ConnectError(text, Code.DeadlineExceeded);
@@ -94,7 +94,7 @@ export abstract class Worker {
     } finally {
       signal?.removeEventListener("abort", this.drain);
       clearTimeout(this.deadline);
-      this.runs.loseAll();
+      this.batches.loseAll();
     }
   }
 
@@ -102,7 +102,7 @@ export abstract class Worker {
   private async search(): Promise<void> {
     let retries = new Retries(this.nodes);
     let accepted = false;
-    while (!this.runs.isDrained) {
+    while (!this.batches.isDrained) {
       const attempt = new Attempt(this.nodes, this.nodes.current, this.method, this.overdue.signal);
       const { group, name, concurrency, session } = this;
       const self = { group, name, concurrency, session, reconnects: this.reconnects++ };
@@ -110,7 +110,7 @@ export abstract class Worker {
       try {
         return await this.workAt(
           attempt,
-          create(WorkerSchema, { ...self, held: this.runs.resume() }),
+          create(WorkerSchema, { ...self, held: this.batches.resume() }),
           Math.min(retries.allowanceMillis(), this.nodes.timeoutMillis),
         );
       } catch (cause) {
@@ -137,12 +137,12 @@ export abstract class Worker {
     }
   }
 
-  protected receive({ runs, lost, results, status }: ConsumeResponse, attempt: Attempt): void {
+  protected receive({ batches, lost, results, status }: ConsumeResponse, attempt: Attempt): void {
     attempt.limit(this.nodes.silenceMillis);
-    attempt.report(runs.reduce((count, run) => count + run.messages.length, 0));
+    attempt.report(batches.reduce((count, batch) => count + batch.messages.length, 0));
     this.connected = true;
-    runs.forEach((run) => this.runs.add(run));
-    lost.forEach((token) => this.runs.lose(token));
+    batches.forEach((batch) => this.batches.add(batch));
+    lost.forEach((token) => this.batches.lose(token));
     this.answer(results, attempt.node);
     if (status !== undefined) {
       // An exception of the callback is the program's own, not a failure of the stream.
@@ -153,7 +153,7 @@ export abstract class Worker {
 
   protected answer(results: readonly SettleResult[], node: Node): void {
     for (const result of results) {
-      this.runs.answer(result);
+      this.batches.answer(result);
       if (result.error !== undefined) {
         const error = BrokerError.refusal(result.error, node.address);
         this.nodes.report(node, {
@@ -175,7 +175,7 @@ export abstract class Worker {
   /** Starts and sends what has become possible. */
   private changed(): void {
     while (this.connected && this.handling < this.concurrency) {
-      const next = this.runs.start();
+      const next = this.batches.start();
       if (next === undefined) {
         break;
       }
@@ -195,16 +195,16 @@ export abstract class Worker {
       signal,
       retry: (reason, millis) => void (chosen = settlementOf(lease, Action.RETRY, millis, reason)),
       release: (millis) => void (chosen = settlementOf(lease, Action.RELEASE, millis)),
-      park: (reason) => void (chosen = settlementOf(lease, Action.DEAD_LETTER, 0, reason)),
+      deadLetter: (reason) => void (chosen = settlementOf(lease, Action.DEAD_LETTER, 0, reason)),
       extend: (millis) => {
-        this.runs.extend(settlementOf(lease, Action.EXTEND, millis));
+        this.batches.extend(settlementOf(lease, Action.EXTEND, millis));
         this.onChange();
       },
     };
     try {
       // Not on this stack, which would grow with each handler that throws at once.
       if (isLazy(await Promise.resolve(message).then(this.handler))) {
-        // A retry would fail again, until all messages of the group are parked.
+        // A retry would fail again, until all messages of the group are dead letters.
         message.release();
         this.mistake = new TypeError(
           "the handler returned a generator or an observable, whose code would never run; return a promise",
@@ -216,7 +216,7 @@ export abstract class Worker {
       queueMicrotask(() => (this.options.onFailure ?? warn)(error, message));
     }
     this.handling--;
-    this.runs.finish(chosen ?? settlementOf(lease, Action.ACK));
+    this.batches.finish(chosen ?? settlementOf(lease, Action.ACK));
     this.changed();
   }
 }

@@ -16,8 +16,9 @@ _REASON_CHARACTERS = 256
 
 @dataclass(frozen=True, slots=True)
 class Delivery(Message):
-    """One attempt to process a message of a group. `retry`, `release` and `park` choose the outcome. The last choice is
-    sent when the handler or the turn of the loop ends, even after an exception. Times are limited to 0 to 366 days.
+    """One attempt to process a message of a group. `retry`, `release` and `dead_letter` choose the outcome. The last
+    choice is sent when the handler or the turn of the loop ends, even after an exception. Times are limited to 0 to 366
+    days.
 
     Without such a choice, `with message:` acknowledges if its block ends without an exception, also with `break` or
     `return`. Otherwise it retries with the exception's text, and raises the exception again."""
@@ -38,14 +39,14 @@ class Delivery(Message):
 
     def retry(self, reason: str, delay_seconds: float = 0) -> None:
         """Counts the attempt as failed. The message returns after the delay; 0: after the group's backoff. After its
-        last attempt, it is parked."""
+        last attempt, it becomes a dead letter."""
         self._choices.append(self._settlement(Settlement.RETRY, delay_seconds, reason))
 
     def release(self, delay_seconds: float = 0) -> None:
         """Returns the message to the group after the delay, without counting an attempt."""
         self._choices.append(self._settlement(Settlement.RELEASE, delay_seconds))
 
-    def park(self, reason: str) -> None:
+    def dead_letter(self, reason: str) -> None:
         """Makes the message a dead letter, without further attempts."""
         self._choices.append(self._settlement(Settlement.DEAD_LETTER, 0, reason))
 
@@ -64,9 +65,11 @@ class Delivery(Message):
         """Returns the last choice, or else what follows from success or failure."""
         if self._choices:
             return self._choices[-1]
-        return self._settlement(Settlement.RETRY, 0, failure) if failure else self._settlement(Settlement.DONE, 0)
+        return self._settlement(Settlement.RETRY, 0, failure) if failure else self._settlement(Settlement.ACK, 0)
 
     def _settlement(self, action: Settlement.Action, seconds: float, reason: str = "") -> Settlement:
         millis = math.ceil(1000 * min(max(seconds, 0), _LONGEST_SECONDS))
         text = reason[:_REASON_CHARACTERS].encode(errors="replace").decode()  # protobuf refuses lone surrogates
-        return Settlement(lease=self._lease, action=action, millis=millis, reason=text)
+        if action == Settlement.EXTEND:
+            return Settlement(lease=self._lease, action=action, lease_millis=millis)
+        return Settlement(lease=self._lease, action=action, delay_millis=millis, reason=text)

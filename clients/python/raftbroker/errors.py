@@ -31,8 +31,8 @@ class BrokerError(Exception):
     message: str
     """For people; it may change between versions."""
     metadata: Mapping[str, str]
-    """Details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key. For
-    UNEXPECTED_LAST_ID, see `last_id`."""
+    """Details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key.
+    For UNEXPECTED_LAST_ID, see `last_id`."""
     retry_after: float
     """How many seconds the node wants the client to wait before it repeats the call; 0 if it gave no time."""
 

@@ -52,7 +52,7 @@ class ClientOptions(TypedDict, total=False):
 
 
 class PublishOptions(TypedDict, total=False):
-    key: str
+    idempotency_key: str
     """All publishes with the same key happen once, even from different processes, so use something that identifies the
     message in your own data. Without a key, the client generates one, which covers only its own attempts."""
     headers: Mapping[str, str]

@@ -40,8 +40,8 @@ class Requests:
         # Protobuf would take None for an empty body, and a buffer may change before a coroutine reads it.
         if not isinstance(body, bytes | str):
             raise TypeError(f"the body is of type {type(body).__name__}; give bytes or str")
-        if not isinstance(key := options.get("key", ""), str | None):
-            raise TypeError(f"the key is of type {type(key).__name__}; give str")
+        if not isinstance(key := options.get("idempotency_key", ""), str | None):
+            raise TypeError(f"the idempotency key is of type {type(key).__name__}; give str")
         headers: dict[str, str] = {}
         if self._inject:
             self._inject(headers)

@@ -15,6 +15,7 @@ from functools import partial
 
 import grpc
 
+from raftbroker.batches import Batches
 from raftbroker.contract import broker_pb2 as broker
 from raftbroker.delivery import Delivery
 from raftbroker.errors import BrokerError
@@ -22,7 +23,6 @@ from raftbroker.node import Node
 from raftbroker.nodes import Nodes
 from raftbroker.options import ConsumeOptions, Event, require_known
 from raftbroker.retries import LONGEST_PAUSE, Retries
-from raftbroker.runs import Runs
 from raftbroker.sigterm import on_sigterm
 
 LEFT_EARLY = "the loop was left with an exception or a break"
@@ -39,7 +39,7 @@ _Stream = grpc.aio.StreamStreamCall[broker.ConsumeRequest, broker.ConsumeRespons
 
 
 class Worker:
-    """Receives runs and sends settlements, over a series of Consume calls. Each handler or loop takes a message with
+    """Receives batches and sends settlements, over a series of Consume calls. Each handler or loop takes a message with
     `next` and returns it with `finish`. Other threads go through `loop`."""
 
     def __init__(self, nodes: Nodes, group: str, concurrency: int, options: ConsumeOptions) -> None:
@@ -59,7 +59,7 @@ class Worker:
             concurrency=concurrency,
             session=secrets.randbits(64) | 1,
         )
-        self._runs = Runs()
+        self._batches = Batches()
         self._handling = 0
         # Whether any stream has had a frame, and whether the current one has.
         self._accepted = self._connected = False
@@ -80,16 +80,16 @@ class Worker:
     async def next(self) -> Delivery | None:
         """Waits for a message that may start; returns None if no more will."""
         await asyncio.sleep(0)  # the stream must get its turn, even if the handler never waits
-        while not (self._runs.draining or self.task.done()):
-            if self._connected and self._runs.waiting:
+        while not (self._batches.draining or self.task.done()):
+            if self._connected and self._batches.waiting:
                 self._handling += 1
-                leased = self._runs.start()
+                leased = self._batches.start()
                 return Delivery.of(
                     leased.message,
                     attempt=leased.lease.attempt,
                     last_failure=leased.last_failure,
                     _lease=leased.lease,
-                    _holds=lambda lease: not self.task.done() and self._runs.holds(lease),
+                    _holds=lambda lease: not self.task.done() and self._batches.holds(lease),
                     _extend=lambda extension: self.loop.call_soon_threadsafe(self._extend, extension),
                 )
             self._idle.append(self.loop.create_future())
@@ -98,14 +98,14 @@ class Worker:
 
     def finish(self, settlement: broker.Settlement) -> None:
         self._handling -= 1
-        self._runs.finish(settlement)
+        self._batches.finish(settlement)
         self._to_write.set()
 
     def drain(self) -> None:
         """Starts no further message. The worker ends when all settlements have results, or after the drain timeout."""
-        if self._runs.draining or self.task.done():
+        if self._batches.draining or self.task.done():
             return
-        self._runs.drain()
+        self._batches.drain()
         self._to_write.set()
         self._wake(self.concurrency)
         if self._deadline:
@@ -129,7 +129,7 @@ class Worker:
                 caller.set_result(None)
 
     def _extend(self, extension: broker.Settlement) -> None:
-        self._runs.extend(extension)
+        self._batches.extend(extension)
         self._to_write.set()
 
     async def _run(self) -> None:
@@ -143,7 +143,7 @@ class Worker:
     async def _consume(self) -> None:
         """Opens one stream after another. Once a node has accepted the worker, only a refusal ends the search."""
         retries = Retries(self._nodes)
-        while not (self._runs.draining and self._runs.is_empty):
+        while not (self._batches.draining and self._batches.is_empty):
             node = self._nodes.current
             try:
                 with node.attempt():
@@ -163,7 +163,7 @@ class Worker:
     async def _consume_at(self, node: Node, seconds: float) -> None:
         """Works at one node, whose first frame must arrive within `seconds`. Returns when the worker has drained."""
         first = broker.ConsumeRequest(worker=self._self)
-        first.worker.held.extend(self._runs.resume())
+        first.worker.held.extend(self._batches.resume())
         self._self.reconnects += 1
         self._left = False
         stream = node.broker.Consume(metadata=node.metadata())
@@ -184,12 +184,12 @@ class Worker:
             await asyncio.gather(writer, return_exceptions=True)
 
     async def _write(self, stream: _Stream, first: broker.ConsumeRequest) -> None:
-        first.drain = drained = self._runs.draining
+        first.drain = drained = self._batches.draining
         await stream.write(first)
-        while self._runs.unsent or self._handling or not self._runs.draining:
-            if self._runs.unsent or drained != self._runs.draining:
-                drained = self._runs.draining
-                await stream.write(broker.ConsumeRequest(settlements=self._runs.next_frame(), drain=drained))
+        while self._batches.unsent or self._handling or not self._batches.draining:
+            if self._batches.unsent or drained != self._batches.draining:
+                drained = self._batches.draining
+                await stream.write(broker.ConsumeRequest(settlements=self._batches.next_frame(), drain=drained))
             else:
                 self._to_write.clear()
                 await self._to_write.wait()
@@ -197,19 +197,19 @@ class Worker:
         await stream.done_writing()
 
     def _receive(self, frame: broker.ConsumeResponse, node: Node) -> None:
-        for run in frame.runs:
-            self._runs.add(run)
+        for batch in frame.batches:
+            self._batches.add(batch)
         for token in frame.lost:
-            self._runs.lose(token)
+            self._batches.lose(token)
         for result in frame.results:
-            self._runs.answer(result)
+            self._batches.answer(result)
             if result.HasField("error"):
                 refusal = BrokerError.refusal(result.error, node.address)
                 self._nodes.report(node, Event("Settle", node.address, error=refusal))
-        self._wake(len(self._runs.waiting))
+        self._wake(len(self._batches.waiting))
         self._accepted = self._connected = True
         self._to_write.set()
-        self._nodes.report(node, Event("Consume", node.address, sum(len(run.messages) for run in frame.runs)))
+        self._nodes.report(node, Event("Consume", node.address, sum(len(batch.messages) for batch in frame.batches)))
         if frame.HasField("status") and (on_status := self._options.get("on_status")):
             try:
                 on_status(frame.status)
@@ -268,7 +268,7 @@ async def completion(result: object, message: Delivery, worker: Worker) -> None:
         elif inspect.isawaitable(result):
             result = await result
         else:
-            # A retry would fail again, until all messages of the group are parked.
+            # A retry would fail again, until all messages of the group are dead letters.
             message.release()
             mistake = TypeError("the handler is a generator, whose code would never run; remove its yield")
             worker.loop.call_soon_threadsafe(worker.refuse, mistake)

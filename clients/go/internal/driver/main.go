@@ -54,7 +54,7 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 		d.ctx = context.WithValue(d.ctx, traceKey{}, subject)
 		return "ok", nil
 	case "publish":
-		return d.client.Publish(d.ctx, subject, []byte(rest[0]), raftbroker.WithKey(rest[1]), raftbroker.WithExpiration(millis(rest[2])))
+		return d.client.Publish(d.ctx, subject, []byte(rest[0]), raftbroker.WithIdempotencyKey(rest[1]), raftbroker.WithExpiration(millis(rest[2])))
 	case "cancel":
 		ctx, cancel := context.WithCancel(d.ctx)
 		time.AfterFunc(100*time.Millisecond, cancel)
@@ -160,7 +160,7 @@ func (d *driver) stream(subject string, count int64) (string, error) {
 }
 
 func (d *driver) awkward(subject string) error {
-	if _, err := d.client.Publish(d.ctx, subject, nil, raftbroker.WithKey("\xff")); err == nil {
+	if _, err := d.client.Publish(d.ctx, subject, nil, raftbroker.WithIdempotencyKey("\xff")); err == nil {
 		return errors.New("accepted a key that is not UTF-8")
 	}
 	publisher := d.client.NewPublisher()
@@ -222,7 +222,7 @@ func (d *driver) consume(group string, concurrency int, drainTimeout time.Durati
 		case body == "fail":
 			return errors.New("boom")
 		case body == "choose" && m.Attempt > 1:
-			return raftbroker.Park(errors.New("hopeless"))
+			return raftbroker.DeadLetter(errors.New("hopeless"))
 		case body == "choose" && d.released.Swap(true):
 			return raftbroker.RetryAfter(time.Millisecond, errors.New("later"))
 		case body == "choose":

@@ -108,10 +108,10 @@ public final class BrokerClient implements AutoCloseable {
     return new Builder(List.of(addresses));
   }
 
-  /** Returns this client with another {@link Builder#patience}. Closing either closes both. */
-  public BrokerClient withPatience(Duration patience) {
+  /** Returns this client with another {@link Builder#retryFor}. Closing either closes both. */
+  public BrokerClient withRetryFor(Duration retryFor) {
     return new BrokerClient(
-        nodes, times.withPatience(patience), inject, publishers, workers, thread);
+        nodes, times.withRetryFor(retryFor), inject, publishers, workers, thread);
   }
 
   /**
@@ -127,7 +127,7 @@ public final class BrokerClient implements AutoCloseable {
    *
    * @param addresses {@code host:port}; addresses that are already known are ignored
    */
-  public void alsoAsk(List<String> addresses) {
+  public void addServers(List<String> addresses) {
     addresses.forEach(BrokerClient::requireAddress);
     nodes.add(addresses);
   }
@@ -149,7 +149,7 @@ public final class BrokerClient implements AutoCloseable {
   public CompletableFuture<Long> publish(PublishRequest message) {
     PublishRequest keyed = keys.keyed(Texts.checked(inject.apply(message)));
     return UnaryCall.map(
-        call(nodes::toPublishAt, BrokerGrpc.getPublishMethod(), keyed, Repeatable.ALWAYS),
+        call(nodes::toPublishAt, BrokerGrpc.getPublishMethod(), keyed, RetryPolicy.ALWAYS),
         this::published);
   }
 
@@ -169,7 +169,7 @@ public final class BrokerClient implements AutoCloseable {
   /** Reads one message. */
   public CompletableFuture<MessageResponse> fetch(String subject, long id) {
     FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setId(id).build();
-    return call(BrokerGrpc.getFetchMethod(), request, Repeatable.ALWAYS);
+    return call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS);
   }
 
   /** Subscribes with default options; see {@link #subscribe(SubscriptionOptions)}. */
@@ -218,7 +218,7 @@ public final class BrokerClient implements AutoCloseable {
     return call(
         BrokerGrpc.getBroadcastMethod(),
         Texts.checked(inject.apply(message)),
-        Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
+        RetryPolicy.IF_NOT_APPLIED);
   }
 
   /**
@@ -230,7 +230,7 @@ public final class BrokerClient implements AutoCloseable {
   public CompletableFuture<Long> reserve(String subject, int count) {
     IncIdxRequest request = IncIdxRequest.newBuilder().setSubject(subject).setCount(count).build();
     return UnaryCall.map(
-        call(BrokerGrpc.getIncIdxMethod(), request, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED),
+        call(BrokerGrpc.getIncIdxMethod(), request, RetryPolicy.IF_NOT_APPLIED),
         IncIdxResponse::getNewIdx);
   }
 
@@ -246,15 +246,15 @@ public final class BrokerClient implements AutoCloseable {
 
   /** Calls any unary method, such as one of the administration, at the first node that accepts. */
   public <Q, A> CompletableFuture<A> call(
-      MethodDescriptor<Q, A> method, Q request, Repeatable repeatable) {
-    return call(nodes::current, method, request, repeatable);
+      MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
+    return call(nodes::current, method, request, retryPolicy);
   }
 
   private <Q, A> CompletableFuture<A> call(
-      Supplier<String> node, MethodDescriptor<Q, A> method, Q request, Repeatable repeatable) {
+      Supplier<String> node, MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
     CompletableFuture<A> answer = new CompletableFuture<>();
     Search search = new Search(nodes, times);
-    new UnaryCall<>(nodes, node, thread, method, request, repeatable, search, answer).attempt();
+    new UnaryCall<>(nodes, node, thread, method, request, retryPolicy, search, answer).attempt();
     return callbacks.handOver(answer);
   }
 
@@ -294,7 +294,7 @@ public final class BrokerClient implements AutoCloseable {
     private ChannelCredentials credentials = InsecureChannelCredentials.create();
     private Duration timeout = Duration.ofSeconds(60);
     private Duration attemptTimeout = Duration.ofSeconds(5);
-    private @Nullable Duration patience;
+    private @Nullable Duration retryFor;
     private List<ClientInterceptor> interceptors = List.of();
     private UnaryOperator<PublishRequest> inject = UnaryOperator.identity();
     private Consumer<ClientEvent> observer = event -> {};
@@ -363,8 +363,8 @@ public final class BrokerClient implements AutoCloseable {
      * refusal is final. For subscriptions that break, {@link SubscriptionOptions#resumeFor} applies
      * instead.
      */
-    public Builder patience(Duration patience) {
-      this.patience = patience;
+    public Builder retryFor(Duration retryFor) {
+      this.retryFor = retryFor;
       return this;
     }
 
@@ -389,10 +389,10 @@ public final class BrokerClient implements AutoCloseable {
 
     /** Returns a client that has not connected yet. */
     public BrokerClient build() {
-      Duration patient = patience == null ? timeout : patience;
+      Duration retryTime = retryFor == null ? timeout : retryFor;
       return new BrokerClient(
           new Nodes(addresses, this::connect, observer),
-          new Times(timeout, patient, attemptTimeout),
+          new Times(timeout, retryTime, attemptTimeout),
           inject,
           ConcurrentHashMap.newKeySet(),
           ConcurrentHashMap.newKeySet(),

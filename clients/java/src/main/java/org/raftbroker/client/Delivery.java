@@ -54,7 +54,7 @@ public final class Delivery {
   }
 
   /**
-   * Counts the attempt as failed. After its last attempt, the message is parked.
+   * Counts the attempt as failed. After its last attempt, the message becomes a dead letter.
    *
    * @param delay when the message returns; zero: after the group's backoff
    */

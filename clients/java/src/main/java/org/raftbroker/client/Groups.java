@@ -1,7 +1,7 @@
 package org.raftbroker.client;
 
-import static org.raftbroker.client.Repeatable.ALWAYS;
-import static org.raftbroker.client.Repeatable.IF_IT_CANNOT_HAVE_HAPPENED;
+import static org.raftbroker.client.RetryPolicy.ALWAYS;
+import static org.raftbroker.client.RetryPolicy.IF_NOT_APPLIED;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -86,15 +86,14 @@ public final class Groups {
 
   private CompletableFuture<GroupDescription> seek(SeekGroupRequest.Builder request) {
     // A second seek would deliver messages again that were settled in between.
-    return client.call(AdminGrpc.getSeekGroupMethod(), request.build(), IF_IT_CANNOT_HAVE_HAPPENED);
+    return client.call(AdminGrpc.getSeekGroupMethod(), request.build(), IF_NOT_APPLIED);
   }
 
   /** Deletes a group with its dead letters, and ends its workers. Subjects keep their messages. */
   public CompletableFuture<Void> delete(String group) {
     var request = DeleteGroupRequest.newBuilder().setName(group).build();
     return UnaryCall.map(
-        client.call(AdminGrpc.getDeleteGroupMethod(), request, IF_IT_CANNOT_HAVE_HAPPENED),
-        deleted -> null);
+        client.call(AdminGrpc.getDeleteGroupMethod(), request, IF_NOT_APPLIED), deleted -> null);
   }
 
   /** Returns the dead letters without bodies, by subject and id. Waits for a page at a time. */
@@ -117,7 +116,7 @@ public final class Groups {
   public CompletableFuture<Long> resendDeadLetter(String group, String subject, long id) {
     var request = letter(group, subject, id);
     return UnaryCall.map(
-        client.call(AdminGrpc.getResendDeadLetterMethod(), request, IF_IT_CANNOT_HAVE_HAPPENED),
+        client.call(AdminGrpc.getResendDeadLetterMethod(), request, IF_NOT_APPLIED),
         ResendDeadLetterResponse::getId);
   }
 
@@ -125,8 +124,7 @@ public final class Groups {
   public CompletableFuture<Void> dropDeadLetter(String group, String subject, long id) {
     var request = letter(group, subject, id);
     return UnaryCall.map(
-        client.call(AdminGrpc.getDropDeadLetterMethod(), request, IF_IT_CANNOT_HAVE_HAPPENED),
-        dropped -> null);
+        client.call(AdminGrpc.getDropDeadLetterMethod(), request, IF_NOT_APPLIED), dropped -> null);
   }
 
   private static DeadLetterRequest letter(String group, String subject, long id) {

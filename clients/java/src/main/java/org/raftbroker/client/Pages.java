@@ -28,7 +28,7 @@ record Pages<Q, A>(
 
   private A page(String token) {
     try {
-      return client.call(method, request.apply(token), Repeatable.ALWAYS).join();
+      return client.call(method, request.apply(token), RetryPolicy.ALWAYS).join();
     } catch (CompletionException e) {
       throw e.getCause() instanceof BrokerClientException failure ? failure : e;
     }

@@ -6,18 +6,15 @@ import org.raftbroker.proto.PublishRequest;
 /**
  * A message that has no answer yet.
  *
- * @param patientUntilNanos until when it is sent again after all nodes have failed
+ * @param retryUntilNanos until when it is sent again after all nodes have failed
  * @param deadlineNanos until when the publisher waits for an answer
  */
 record PendingPublish(
-    PublishRequest request,
-    long patientUntilNanos,
-    long deadlineNanos,
-    CompletableFuture<Long> id) {
+    PublishRequest request, long retryUntilNanos, long deadlineNanos, CompletableFuture<Long> id) {
   PendingPublish(PublishRequest request, long nowNanos, Times times) {
     this(
         request,
-        nowNanos + times.patience().toNanos(),
+        nowNanos + times.retryFor().toNanos(),
         nowNanos + times.timeout().toNanos(),
         new CompletableFuture<>());
   }
@@ -30,7 +27,7 @@ record PendingPublish(
     return nowNanos - deadlineNanos >= 0;
   }
 
-  boolean impatient(long nowNanos) {
-    return late(nowNanos) || nowNanos - patientUntilNanos >= 0;
+  boolean isOutOfTime(long nowNanos) {
+    return late(nowNanos) || nowNanos - retryUntilNanos >= 0;
   }
 }

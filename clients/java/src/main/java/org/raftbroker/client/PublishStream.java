@@ -142,7 +142,7 @@ final class PublishStream {
         outage = refusal;
         elsewhere.push(message);
       } else if (refusal.isHarmless()) {
-        againUnlessImpatient(message, refusal);
+        retryIfTimeRemains(message, refusal);
       } else {
         message.id().completeExceptionally(refusal);
       }
@@ -158,9 +158,9 @@ final class PublishStream {
     }
   }
 
-  private void againUnlessImpatient(PendingPublish message, BrokerClientException refusal) {
+  private void retryIfTimeRemains(PendingPublish message, BrokerClientException refusal) {
     Duration wait = rounds.next(refusal);
-    if (message.impatient(System.nanoTime() + wait.toNanos())) {
+    if (message.isOutOfTime(System.nanoTime() + wait.toNanos())) {
       message.id().completeExceptionally(refusal);
     } else {
       later(() -> send(message), wait);
@@ -192,7 +192,7 @@ final class PublishStream {
     }
     Duration wait = rounds.next(why);
     if (!wait.isZero()) {
-      failImpatient(why, System.nanoTime() + wait.toNanos());
+      failOutOfTime(why, System.nanoTime() + wait.toNanos());
     }
     pausing = true;
     later(this::goOn, wait);
@@ -203,10 +203,13 @@ final class PublishStream {
     open();
   }
 
-  /** After all nodes have failed, fails messages whose patience ends before the next attempt. */
-  private void failImpatient(BrokerClientException why, long nextNanos) {
+  /**
+   * After all nodes have failed, fails messages whose time for retries ends before the next
+   * attempt.
+   */
+  private void failOutOfTime(BrokerClientException why, long nextNanos) {
     for (PendingPublish message : unanswered) {
-      if (message.impatient(nextNanos) || rounds.isHopeless()) {
+      if (message.isOutOfTime(nextNanos) || rounds.isHopeless()) {
         message.id().completeExceptionally(why);
       }
     }
@@ -259,9 +262,7 @@ final class PublishStream {
     }
   }
 
-  /**
-   * Runs a task after a pause. Only called on the client's thread, which may be shutting down.
-   */
+  /** Runs a task after a pause. Only called on the client's thread, which may be shutting down. */
   private void later(Runnable task, Duration pause) {
     try {
       var unused = thread.schedule(() -> guarded(task), pause.toNanos(), TimeUnit.NANOSECONDS);

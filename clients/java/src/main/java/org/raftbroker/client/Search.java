@@ -39,8 +39,8 @@ final class Search {
   }
 
   /**
-   * Selects the next node. Returns how long to wait before. If the timeout or the patience is over,
-   * throws the most informative failure so far.
+   * Selects the next node. Returns how long to wait before. If the timeout or the time for retries
+   * is over, throws the most informative failure so far.
    */
   Duration next(BrokerClientException failure) {
     // A refusal by a node is more informative than a missing answer.
@@ -53,7 +53,7 @@ final class Search {
     Duration bound =
         wait.isZero()
             ? times.timeout()
-            : Collections.min(List.of(times.patience(), times.timeout()));
+            : Collections.min(List.of(times.retryFor(), times.timeout()));
     if (elapsed().plus(wait).compareTo(bound) >= 0 || (!wait.isZero() && rounds.isHopeless())) {
       throw most;
     }

@@ -1,7 +1,7 @@
 package org.raftbroker.client;
 
-import static org.raftbroker.client.Repeatable.ALWAYS;
-import static org.raftbroker.client.Repeatable.IF_IT_CANNOT_HAVE_HAPPENED;
+import static org.raftbroker.client.RetryPolicy.ALWAYS;
+import static org.raftbroker.client.RetryPolicy.IF_NOT_APPLIED;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -30,7 +30,7 @@ public final class Subjects {
   public CompletableFuture<SubjectDescription> create(String subject, SubjectSettings settings) {
     var request =
         CreateSubjectRequest.newBuilder().setSubject(subject).setSettings(settings).build();
-    return client.call(AdminGrpc.getCreateSubjectMethod(), request, IF_IT_CANNOT_HAVE_HAPPENED);
+    return client.call(AdminGrpc.getCreateSubjectMethod(), request, IF_NOT_APPLIED);
   }
 
   /** Changes the settings that are set. 0 removes a limit. */
@@ -60,9 +60,9 @@ public final class Subjects {
   public CompletableFuture<Long> purge(String subject, long upToId) {
     var request = PurgeSubjectRequest.newBuilder().setSubject(subject).setUpToId(upToId).build();
     // A second purge of all messages would remove those published in between.
-    Repeatable repeatable = upToId == 0 ? IF_IT_CANNOT_HAVE_HAPPENED : ALWAYS;
+    RetryPolicy retryPolicy = upToId == 0 ? IF_NOT_APPLIED : ALWAYS;
     return UnaryCall.map(
-        client.call(AdminGrpc.getPurgeSubjectMethod(), request, repeatable),
+        client.call(AdminGrpc.getPurgeSubjectMethod(), request, retryPolicy),
         PurgeSubjectResponse::getFirstId);
   }
 
@@ -70,7 +70,7 @@ public final class Subjects {
   public CompletableFuture<Long> delete(String subject) {
     var request = DeleteSubjectRequest.newBuilder().setSubject(subject).build();
     return UnaryCall.map(
-        client.call(AdminGrpc.getDeleteSubjectMethod(), request, IF_IT_CANNOT_HAVE_HAPPENED),
+        client.call(AdminGrpc.getDeleteSubjectMethod(), request, IF_NOT_APPLIED),
         DeleteSubjectResponse::getNextId);
   }
 }

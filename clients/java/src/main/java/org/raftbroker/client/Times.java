@@ -3,13 +3,13 @@ package org.raftbroker.client;
 import java.time.Duration;
 
 /** The time limits of calls, as {@link BrokerClient.Builder} explains them to users. */
-record Times(Duration timeout, Duration patience, Duration attemptTimeout) {
-  Times withPatience(Duration other) {
+record Times(Duration timeout, Duration retryFor, Duration attemptTimeout) {
+  Times withRetryFor(Duration other) {
     return new Times(timeout, other, attemptTimeout);
   }
 
   Times withAttemptTimeout(Duration other) {
-    return new Times(timeout, patience, other);
+    return new Times(timeout, retryFor, other);
   }
 
   Times resumingFor(Duration resumeFor) {

@@ -25,7 +25,7 @@ record UnaryCall<Q, A>(
     ScheduledExecutorService timer,
     MethodDescriptor<Q, A> method,
     Q request,
-    Repeatable repeatable,
+    RetryPolicy retryPolicy,
     Search search,
     CompletableFuture<A> answer) {
   /** Converts an answer. Unlike with {@code thenApply}, cancelling the result cancels the call. */
@@ -41,9 +41,9 @@ record UnaryCall<Q, A>(
       return; // cancelled
     }
     String to = node.get();
-    // A silent node may have received the request, so only repeatable requests go elsewhere.
+    // A silent node may have received the request, so only idempotent requests go elsewhere.
     int bytes = request instanceof MessageLite message ? message.getSerializedSize() : 0;
-    Duration share = repeatable == Repeatable.ALWAYS ? search.share(bytes) : search.left();
+    Duration share = retryPolicy == RetryPolicy.ALWAYS ? search.share(bytes) : search.left();
     CallOptions options =
         CallOptions.DEFAULT.withDeadlineAfter(Math.max(1, share.toNanos()), TimeUnit.NANOSECONDS);
     try {
@@ -62,7 +62,8 @@ record UnaryCall<Q, A>(
   }
 
   private void failed(BrokerClientException failure) {
-    boolean again = failure.isHarmless() || (repeatable == Repeatable.ALWAYS && failure.isOutage());
+    boolean again =
+        failure.isHarmless() || (retryPolicy == RetryPolicy.ALWAYS && failure.isOutage());
     if (!again) {
       if (failure.isOutage()) {
         nodes.failed(failure.node()); // for the next call

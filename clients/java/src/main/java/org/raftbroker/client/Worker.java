@@ -58,7 +58,7 @@ public final class Worker implements AutoCloseable {
   private volatile @Nullable BrokerClientException failure;
 
   // Guarded by this.
-  private final Batches runs = new Batches();
+  private final Batches batches = new Batches();
   private @Nullable ConsumeCall call;
   private @Nullable Search search;
   private int reconnects;
@@ -110,7 +110,7 @@ public final class Worker implements AutoCloseable {
     }
     draining = true;
     drainDeadlineNanos = System.nanoTime() + options.drainTimeout().toNanos();
-    runs.drain();
+    batches.drain();
     if (call != null) {
       call.drain();
     }
@@ -156,11 +156,11 @@ public final class Worker implements AutoCloseable {
   }
 
   synchronized boolean holds(Lease lease) {
-    return !hasEnded() && runs.holds(lease);
+    return !hasEnded() && batches.holds(lease);
   }
 
   synchronized void extend(Settlement extension) {
-    runs.extend(extension);
+    batches.extend(extension);
     flushSoon();
   }
 
@@ -177,7 +177,7 @@ public final class Worker implements AutoCloseable {
         .setConcurrency(options.concurrency())
         .setSession(session)
         .setReconnects(reconnects++)
-        .addAllHeld(runs.resume());
+        .addAllHeld(batches.resume());
     ConsumeCall next = new ConsumeCall(node, nodes.channel(node), search().share(0));
     next.start(
         first.build(), this::onFrame, (from, why) -> later(() -> onEnd(from, why), Duration.ZERO));
@@ -200,22 +200,22 @@ public final class Worker implements AutoCloseable {
       }
       from.heard(times.timeout());
       search = null;
-      frame.getBatchesList().forEach(runs::add);
-      frame.getLostList().forEach(runs::lose);
+      frame.getBatchesList().forEach(batches::add);
+      frame.getLostList().forEach(batches::lose);
       for (SettleResult result : frame.getResultsList()) {
-        Batches.Unanswered sent = runs.answer(result);
+        Batches.Unanswered sent = batches.answer(result);
         if (sent != null) {
           boolean repeated = sent.sends > 1;
           BrokerClientException refusal = refusal(result, from.node());
           reports.add(() -> options.listener().settled(sent.settlement, refusal, repeated));
         }
       }
-      if (runs.hasUnsent()) {
+      if (batches.hasUnsent()) {
         flushSoon();
       }
       addThreadIfNeeded();
     }
-    int count = frame.getBatchesList().stream().mapToInt(run -> run.getMessagesCount()).sum();
+    int count = frame.getBatchesList().stream().mapToInt(batch -> batch.getMessagesCount()).sum();
     nodes.report(ClientEvent.frame(METHOD, from.node(), count));
     if (frame.hasStatus()) {
       reports.add(() -> options.listener().status(frame.getStatus()));
@@ -247,7 +247,7 @@ public final class Worker implements AutoCloseable {
     nodes.report(ClientEvent.broken(METHOD, why));
     if (FATAL.contains(why.code())) {
       end(why);
-    } else if (draining && runs.isEmpty()) {
+    } else if (draining && batches.isEmpty()) {
       end(null);
     } else {
       later(this::connect, search().next(why));
@@ -287,7 +287,7 @@ public final class Worker implements AutoCloseable {
     return call != null
         && call.hasAnswered()
         && handling < options.concurrency()
-        && runs.hasWaiting();
+        && batches.hasWaiting();
   }
 
   private void work() {
@@ -314,12 +314,12 @@ public final class Worker implements AutoCloseable {
       threadDue = false;
     } else {
       handling--;
-      runs.finish(previous);
+      batches.finish(previous);
     }
     Delivery delivery = null;
     if (canStart()) {
       handling++;
-      delivery = new Delivery(runs.start(), this);
+      delivery = new Delivery(batches.start(), this);
       addThreadIfNeeded();
     }
     if (handling == 0) {
@@ -346,11 +346,11 @@ public final class Worker implements AutoCloseable {
   private void flush() {
     ConsumeCall current = call;
     if (current == null) {
-      if (draining && runs.isEmpty()) {
+      if (draining && batches.isEmpty()) {
         end(null);
       }
     } else if (!current.hasLeft()) {
-      current.send(runs.takeUnsent());
+      current.send(batches.takeUnsent());
       if (draining && handling == 0) {
         current.leave();
       }

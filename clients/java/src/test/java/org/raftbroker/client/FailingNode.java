@@ -64,6 +64,15 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
             .start();
   }
 
+  /** Returns an outage as nodes report it, with RetryInfo. */
+  static com.google.rpc.Status unavailable(String reason) {
+    return refusal(
+            Code.UNAVAILABLE,
+            info(reason),
+            RetryInfo.newBuilder().setRetryDelay(Duration.newBuilder().setNanos(1_000_000)).build())
+        .build();
+  }
+
   static FailingNode serving() throws IOException {
     return failing(0, NO_QUORUM);
   }

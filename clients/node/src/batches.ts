@@ -2,7 +2,7 @@ import {
   Settlement_Action as Action,
   type Lease,
   type LeasedMessage,
-  type Run,
+  type Batch,
   type Settlement,
   type SettleResult,
 } from "./contract/broker_pb.js";
@@ -22,13 +22,13 @@ interface Held {
 }
 
 /**
- * The runs of a worker, from their arrival to the result of their last settlement. Decides which message may start, and which
+ * The batches of a worker, from their arrival to the result of their last settlement. Decides which message may start, and which
  * settlements must be sent.
  */
-export class Runs {
+export class Batches {
   draining = false;
   private readonly byToken = new Map<bigint, Held>();
-  /** The runs that have messages left, and none in progress. */
+  /** The batches that have messages left, and none in progress. */
   private readonly waiting = new Set<Held>();
   private unsent: Settlement[] = [];
 
@@ -37,21 +37,21 @@ export class Runs {
     return this.draining && this.byToken.size === 0;
   }
 
-  add({ messages }: Run): void {
-    const run = { left: [...messages], unanswered: new Map(), lost: new AbortController() };
-    this.byToken.set(messages[0]!.lease!.token, run);
-    this.queue(run);
+  add({ messages }: Batch): void {
+    const batch = { left: [...messages], unanswered: new Map(), lost: new AbortController() };
+    this.byToken.set(messages[0]!.lease!.token, batch);
+    this.queue(batch);
   }
 
-  /** Starts no further message of a run. One more settlement frees its slot at the node. */
+  /** Starts no further message of a batch. One more settlement frees its slot at the node. */
   lose(token: bigint): void {
-    const run = this.byToken.get(token);
-    if (run !== undefined) {
-      if (this.waiting.delete(run)) {
-        this.release(run);
+    const batch = this.byToken.get(token);
+    if (batch !== undefined) {
+      if (this.waiting.delete(batch)) {
+        this.release(batch);
       }
-      run.left = [];
-      run.lost.abort(new Error("the lease is lost"));
+      batch.left = [];
+      batch.lost.abort(new Error("the lease is lost"));
     }
   }
 
@@ -62,43 +62,43 @@ export class Runs {
   /** Releases all messages that have not started, now and later, before their leases expire. */
   drain(): void {
     this.draining = true;
-    this.waiting.forEach((run) => this.release(run));
+    this.waiting.forEach((batch) => this.release(batch));
     this.waiting.clear();
   }
 
-  /** Starts the next message, if one waits. The signal aborts if its run is lost. */
+  /** Starts the next message, if one waits. The signal aborts if its batch is lost. */
   start(): [LeasedMessage, AbortSignal] | undefined {
-    const [run] = this.waiting;
-    if (run === undefined) {
+    const [batch] = this.waiting;
+    if (batch === undefined) {
       return undefined;
     }
-    this.waiting.delete(run);
-    const message = run.left.shift()!;
-    run.inProgress = message.lease;
-    return [message, run.lost.signal];
+    this.waiting.delete(batch);
+    const message = batch.left.shift()!;
+    batch.inProgress = message.lease;
+    return [message, batch.lost.signal];
   }
 
   extend(extension: Settlement): void {
-    const run = this.byToken.get(extension.lease!.token);
-    if (run !== undefined && !run.lost.signal.aborted && run.inProgress === extension.lease) {
-      run.extension = extension;
+    const batch = this.byToken.get(extension.lease!.token);
+    if (batch !== undefined && !batch.lost.signal.aborted && batch.inProgress === extension.lease) {
+      batch.extension = extension;
       this.unsent.push(extension);
     }
   }
 
   finish(settlement: Settlement): void {
-    const run = this.byToken.get(settlement.lease!.token)!;
-    run.inProgress = run.extension = undefined;
-    this.settle(run, settlement);
-    if (run.left.length > 0) {
-      this.queue(run);
+    const batch = this.byToken.get(settlement.lease!.token)!;
+    batch.inProgress = batch.extension = undefined;
+    this.settle(batch, settlement);
+    if (batch.left.length > 0) {
+      this.queue(batch);
     }
   }
 
   answer({ token, id }: SettleResult): void {
-    const run = this.byToken.get(token);
-    run?.unanswered.delete(id);
-    if (run?.unanswered.size === 0 && run.inProgress === undefined && run.left.length === 0) {
+    const batch = this.byToken.get(token);
+    batch?.unanswered.delete(id);
+    if (batch?.unanswered.size === 0 && batch.inProgress === undefined && batch.left.length === 0) {
       this.byToken.delete(token);
     }
   }
@@ -123,23 +123,23 @@ export class Runs {
     return held;
   }
 
-  private queue(run: Held): void {
+  private queue(batch: Held): void {
     if (this.draining) {
-      this.release(run);
+      this.release(batch);
     } else {
-      this.waiting.add(run);
+      this.waiting.add(batch);
     }
   }
 
-  private release(run: Held): void {
-    this.settle(run, settlementOf(run.left[0]!.lease!, Action.RELEASE));
+  private release(batch: Held): void {
+    this.settle(batch, settlementOf(batch.left[0]!.lease!, Action.RELEASE));
   }
 
-  private settle(run: Held, settlement: Settlement): void {
-    run.unanswered.set(settlement.lease!.id, settlement);
+  private settle(batch: Held, settlement: Settlement): void {
+    batch.unanswered.set(settlement.lease!.id, settlement);
     this.unsent.push(settlement);
     if (settlement.action !== Action.ACK) {
-      run.left = [];
+      batch.left = [];
     }
   }
 }

@@ -9,30 +9,32 @@ import {
 import { ATTEMPT_MILLIS } from "./retries.js";
 import { Worker } from "./worker.js";
 
-/** A worker in a browser, which cannot send streams: runs arrive on a Take stream, and settlements leave in Settle calls. */
-export class TakeWorker extends Worker {
-  protected readonly method = Broker.method.take;
+/** A worker in a browser, which cannot send streams: batches arrive on a Receive stream, and settlements leave in Settle calls. */
+export class ReceiveWorker extends Worker {
+  protected readonly method = Broker.method.receive;
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
-    // Take cannot drain, so a worker that drains ends this stream. Its leases outlive it.
-    const take = new Attempt(this.nodes, attempt.node, this.method, attempt.signal);
-    take.limit(firstFrameMillis);
+    // Receive cannot drain, so a worker that drains ends this stream. Its leases outlive it.
+    const stream = new Attempt(this.nodes, attempt.node, this.method, attempt.signal);
+    stream.limit(firstFrameMillis);
     try {
-      await attempt.run(() => Promise.race([this.settleAll(attempt, take), this.take(take, self)]));
+      await attempt.run(() =>
+        Promise.race([this.settleAll(attempt, stream), this.read(stream, self)]),
+      );
     } finally {
-      take.end();
+      stream.end();
     }
   }
 
   /** Rejects when the stream breaks. Never settles once the worker drains. */
-  private async take(take: Attempt, self: Self): Promise<never> {
+  private async read(stream: Attempt, self: Self): Promise<never> {
     try {
-      const next = await take.open(this.method, only(self));
+      const next = await stream.open(this.method, only(self));
       for (;;) {
-        this.receive(await next(), take);
+        this.receive(await next(), stream);
       }
     } catch (cause) {
-      if (!this.runs.draining) {
+      if (!this.batches.draining) {
         throw cause;
       }
       return new Promise(() => {});
@@ -40,13 +42,13 @@ export class TakeWorker extends Worker {
   }
 
   /** Sends one call at a time, which keeps the order. Meanwhile, settlements collect for the next call. */
-  private async settleAll(attempt: Attempt, take: Attempt): Promise<void> {
-    while (!attempt.signal.aborted && !this.runs.isDrained) {
-      if (this.runs.draining) {
-        take.end();
+  private async settleAll(attempt: Attempt, stream: Attempt): Promise<void> {
+    while (!attempt.signal.aborted && !this.batches.isDrained) {
+      if (this.batches.draining) {
+        stream.end();
       }
       // A new leader knows the leases only once the stream has stated them.
-      const settlements = this.connected || this.runs.draining ? this.runs.nextFrame() : [];
+      const settlements = this.connected || this.batches.draining ? this.batches.nextFrame() : [];
       await (settlements.length > 0 ? this.settle(settlements, attempt) : this.nextChange());
     }
   }

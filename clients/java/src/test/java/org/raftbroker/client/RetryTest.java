@@ -16,9 +16,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Where and for how long the client retries: {@link BrokerClient.Builder#patience}. */
-class PatienceTest {
+/** Where and for how long the client retries: {@link BrokerClient.Builder#retryFor}. */
+class RetryTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("hello");
 
   /**
@@ -30,10 +32,10 @@ class PatienceTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
 
   @Test
-  void withoutPatienceEachNodeIsAskedOnce() throws Exception {
+  void withoutRetriesEachNodeIsAskedOnce() throws Exception {
     try (FailingNode one = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         FailingNode two = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
-        BrokerClient client = impatient(one.address(), two.address())) {
+        BrokerClient client = withoutRetries(one.address(), two.address())) {
       assertThat(failure(client.fetch("orders", 1)).reason()).isEqualTo("NO_QUORUM");
 
       assertThat(one.calls()).isEqualTo(1);
@@ -42,8 +44,8 @@ class PatienceTest {
   }
 
   @Test
-  void withoutPatienceItFailsAtOnceWhereNobodyListens() throws Exception {
-    try (BrokerClient client = impatient(gone(), gone());
+  void withoutRetriesItFailsAtOnceWhereNobodyListens() throws Exception {
+    try (BrokerClient client = withoutRetries(gone(), gone());
         Publisher publisher = client.publisher()) {
       assertThat(failure(client.fetch("orders", 1)).neverSent()).isTrue();
       assertThat(failure(client.publish("orders", BODY)).neverSent()).isTrue();
@@ -55,17 +57,17 @@ class PatienceTest {
   }
 
   @Test
-  void withoutPatienceTheNextNodeIsAskedAllTheSame() throws Exception {
+  void withoutRetriesTheNextNodeIsAskedAllTheSame() throws Exception {
     try (FailingNode node = FailingNode.serving()) {
       String gone = gone();
-      try (BrokerClient client = impatient(gone, node.address())) {
+      try (BrokerClient client = withoutRetries(gone, node.address())) {
         assertThat(get(client.fetch("orders", 1)).getBody()).isEqualTo(BODY);
       }
-      try (BrokerClient client = impatient(gone, node.address());
+      try (BrokerClient client = withoutRetries(gone, node.address());
           Publisher publisher = client.publisher()) {
         assertThat(get(publisher.publish("orders", BODY))).isEqualTo(1);
       }
-      try (BrokerClient client = impatient(gone, node.address());
+      try (BrokerClient client = withoutRetries(gone, node.address());
           Subscription orders = client.subscribe("orders", StartAt.earliest())) {
         assertThat(orders.next().getId()).isEqualTo(1);
       }
@@ -73,9 +75,9 @@ class PatienceTest {
   }
 
   @Test
-  void withPatienceItGoesOnUntilANodeServes() throws Exception {
+  void withRetriesItGoesOnUntilANodeServes() throws Exception {
     try (FailingNode node = FailingNode.failing(3, NO_QUORUM);
-        BrokerClient client = impatient(node.address()).withPatience(TIMEOUT)) {
+        BrokerClient client = withoutRetries(node.address()).withRetryFor(TIMEOUT)) {
       assertThat(get(client.publish("orders", BODY))).isEqualTo(1);
 
       assertThat(node.keys()).hasSize(4).doesNotContain("").containsOnly(node.keys().get(0));
@@ -85,7 +87,7 @@ class PatienceTest {
   @Test
   void aSubscriptionFromAFutureIdResumesThereAndNotAtTheHead() throws Exception {
     try (FailingNode node = FailingNode.failing(1, NO_QUORUM);
-        BrokerClient client = impatient(node.address());
+        BrokerClient client = withoutRetries(node.address());
         Subscription orders = client.subscribe("orders", StartAt.id(100))) {
       assertThat(orders.next().getId()).isEqualTo(100);
     }
@@ -101,7 +103,7 @@ class PatienceTest {
             .build();
     try (FailingNode node = FailingNode.failing(1, closed);
         FailingNode other = FailingNode.serving();
-        BrokerClient client = impatient(node.address(), other.address())) {
+        BrokerClient client = withoutRetries(node.address(), other.address())) {
       assertThat(get(client.fetch("orders", 1)).getBody()).isEqualTo(BODY);
       assertThat(get(client.fetch("orders", 1)).getBody()).isEqualTo(BODY);
     }
@@ -122,10 +124,10 @@ class PatienceTest {
   }
 
   @Test
-  void publisherWithoutPatienceAsksEachNodeOnce() throws Exception {
+  void publisherWithoutRetriesAsksEachNodeOnce() throws Exception {
     try (FailingNode one = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         FailingNode two = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
-        BrokerClient client = impatient(one.address(), two.address());
+        BrokerClient client = withoutRetries(one.address(), two.address());
         Publisher publisher = client.publisher()) {
       assertThat(failure(publisher.publish("orders", BODY)).reason()).isEqualTo("NO_QUORUM");
 
@@ -137,7 +139,7 @@ class PatienceTest {
   @Test
   void whatANodeSaidTellsMoreThanThatAnotherOneIsGone() throws Exception {
     try (FailingNode node = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
-        BrokerClient client = impatient(node.address(), gone())) {
+        BrokerClient client = withoutRetries(node.address(), gone())) {
       assertThat(failure(client.fetch("orders", 1)).reason()).isEqualTo("NO_QUORUM");
     }
   }
@@ -146,12 +148,12 @@ class PatienceTest {
   void nodeThatWantsAPauseGetsItAndNoOtherIsAsked() throws Exception {
     try (FailingNode one = FailingNode.failing(2, TOO_MANY_PENDING);
         FailingNode two = FailingNode.serving();
-        BrokerClient client = impatient(one.address(), two.address())) {
+        BrokerClient client = withoutRetries(one.address(), two.address())) {
       assertThat(failure(client.publish("orders", BODY)).retryAfter())
           .contains(Duration.ofMillis(FailingNode.PAUSE_MILLIS));
 
       long before = System.nanoTime();
-      assertThat(get(client.withPatience(TIMEOUT).publish("orders", BODY))).isEqualTo(1);
+      assertThat(get(client.withRetryFor(TIMEOUT).publish("orders", BODY))).isEqualTo(1);
       assertThat(Duration.ofNanos(System.nanoTime() - before))
           .isGreaterThanOrEqualTo(Duration.ofMillis(FailingNode.PAUSE_MILLIS));
 
@@ -160,13 +162,26 @@ class PatienceTest {
     }
   }
 
-  @Test
-  void whatMayHaveHappenedIsNotRepeatedWithAnyPatience() throws Exception {
-    try (FailingNode one = FailingNode.failing(1, NO_QUORUM);
+  @ParameterizedTest
+  @ValueSource(strings = {"NO_QUORUM", "TIMED_OUT", "CONFLICT", "REPLICA_UNAVAILABLE"})
+  void aPublishWithAnUnknownOutcomeIsRepeatedAtTheNextNode(String reason) throws Exception {
+    try (FailingNode one = FailingNode.failing(1, FailingNode.unavailable(reason));
+        FailingNode two = FailingNode.serving();
+        BrokerClient client = withoutRetries(one.address(), two.address())) {
+      assertThat(get(client.publish("orders", BODY))).isEqualTo(1);
+
+      assertThat(two.calls()).isOne();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"NO_QUORUM", "TIMED_OUT", "CONFLICT", "REPLICA_UNAVAILABLE"})
+  void aReservationWithAnUnknownOutcomeIsNotRepeated(String reason) throws Exception {
+    try (FailingNode one = FailingNode.failing(1, FailingNode.unavailable(reason));
         FailingNode two = FailingNode.serving();
         BrokerClient client =
             BrokerClient.builder(one.address(), two.address()).timeout(TIMEOUT).build()) {
-      assertThat(failure(client.reserve("orders", 10)).reason()).isEqualTo("NO_QUORUM");
+      assertThat(failure(client.reserve("orders", 10)).reason()).isEqualTo(reason);
 
       assertThat(two.calls()).isZero();
     }
@@ -175,20 +190,20 @@ class PatienceTest {
   @Test
   void nodesThatItLearnsOfAreAskedWhenOthersFail() throws Exception {
     try (FailingNode node = FailingNode.serving();
-        BrokerClient client = impatient(gone())) {
-      client.alsoAsk(List.of(node.address()));
+        BrokerClient client = withoutRetries(gone())) {
+      client.addServers(List.of(node.address()));
 
       assertThat(get(client.fetch("orders", 1)).getId()).isEqualTo(1);
     }
   }
 
   @Test
-  void timeoutEndsTheLongestPatience() throws Exception {
+  void timeoutEndsTheLongestRetries() throws Exception {
     try (FailingNode node = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         BrokerClient client =
             BrokerClient.builder(node.address())
                 .timeout(Duration.ofMillis(300))
-                .patience(TIMEOUT)
+                .retryFor(TIMEOUT)
                 .build()) {
       assertThat(failure(client.fetch("orders", 1)).reason()).isEqualTo("NO_QUORUM");
 
@@ -196,8 +211,8 @@ class PatienceTest {
     }
   }
 
-  private static BrokerClient impatient(String... addresses) {
-    return BrokerClient.builder(addresses).timeout(TIMEOUT).patience(Duration.ZERO).build();
+  private static BrokerClient withoutRetries(String... addresses) {
+    return BrokerClient.builder(addresses).timeout(TIMEOUT).retryFor(Duration.ZERO).build();
   }
 
   /** Returns the address of a stopped node. */
