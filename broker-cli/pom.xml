@@ -29,6 +29,10 @@
       <artifactId>protobuf-java</artifactId>
     </dependency>
     <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java-util</artifactId>
+    </dependency>
+    <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
     </dependency>
@@ -75,6 +79,10 @@
     <dependency>
       <groupId>org.raftbroker</groupId>
       <artifactId>broker-client</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>broker-model</artifactId>
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>

@@ -58,11 +58,11 @@ final class Clients implements AutoCloseable {
   }
 
   private static void requireAnswer(String server, BenchSettings settings) {
-    BrokerClient.Builder patientOnce =
+    BrokerClient.Builder withoutRetries =
         client(List.of(server), settings)
             .attemptTimeout(settings.timeout())
-            .patience(Duration.ZERO);
-    try (BrokerClient client = patientOnce.build()) {
+            .retryFor(Duration.ZERO);
+    try (BrokerClient client = withoutRetries.build()) {
       client.fetch("bench", 1).join();
     } catch (CompletionException e) {
       if (e.getCause() instanceof BrokerClientException answer && !answer.isOutage()) {

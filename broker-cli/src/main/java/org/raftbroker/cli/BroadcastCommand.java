@@ -43,9 +43,7 @@ final class BroadcastCommand implements Callable<Integer> {
     BroadcastResponse answer = Servers.answer(parent.servers().client().broadcast(request));
     int reached = answer.getReached();
     int unreachable = answer.getUnreachableNodes();
-    parent.print(
-        Integer.toString(reached),
-        Json.object("reached", reached, "unreachableNodes", unreachable));
+    parent.print(Integer.toString(reached), answer);
     if (unreachable > 0 && !parent.json()) {
       parent.terminal.note(
           "warning: %s nodes did not answer; their subscribers may have missed the message"

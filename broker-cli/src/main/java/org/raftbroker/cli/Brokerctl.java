@@ -1,5 +1,6 @@
 package org.raftbroker.cli;
 
+import com.google.protobuf.Message;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.bench.BenchException;
 import org.raftbroker.bench.PublishMode;
 import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.config.EditDistance;
 import org.raftbroker.proto.MessageResponse;
 import picocli.AutoComplete;
 import picocli.CommandLine;
@@ -58,7 +60,7 @@ public final class Brokerctl {
           ConsumeCommand.class,
           FetchCommand.class,
           BroadcastCommand.class,
-          IncIdxCommand.class,
+          ReserveCommand.class,
           SubjectsCommand.class,
           GroupsCommand.class,
           DeadLettersCommand.class,
@@ -98,7 +100,9 @@ public final class Brokerctl {
       paramLabel = "text|json",
       completionCandidates = Output.Names.class,
       defaultValue = "text",
-      description = "How to write results; json is one value a line. Default: text.")
+      description =
+          "How to write results. json is one value a line, with 64-bit numbers as strings and bodies"
+              + " in Base64. Default: text.")
   Output output;
 
   @Option(
@@ -216,18 +220,18 @@ public final class Brokerctl {
     terminal.line(json() ? Json.line(json) : text);
   }
 
+  void print(String text, Message json) {
+    terminal.line(json() ? Json.line(json) : text);
+  }
+
   /** Prints a table, or JSON for each item. Prints in parts, so the list may exceed the memory. */
-  <T> void print(
-      Stream<T> items,
-      String titles,
-      Function<T, List<?>> cells,
-      Function<T, Map<String, Object>> json) {
+  <T extends Message> void print(Stream<T> items, String titles, Function<T, List<?>> cells) {
     TextTable table = new TextTable(titles);
     Iterator<T> left = items.iterator();
     do {
       for (int i = 0; i < ROWS_AT_A_TIME && left.hasNext(); i++) {
         if (json()) {
-          terminal.line(Json.line(json.apply(left.next())));
+          terminal.line(Json.line(left.next()));
         } else {
           table.row(cells.apply(left.next()).toArray());
         }
@@ -244,7 +248,7 @@ public final class Brokerctl {
    */
   void print(MessageResponse message, boolean raw, boolean withSubject, boolean withId) {
     if (json()) {
-      terminal.line(Json.line(Json.message(message)));
+      terminal.line(Json.line(message));
       return;
     }
     if (withSubject) {
@@ -281,7 +285,7 @@ public final class Brokerctl {
     // The suggestions are sorted by their letters, so choose the one with the fewest changes.
     String typed = unmatched.getUnmatched().get(0).replaceFirst("=.*", "");
     return unmatched.getSuggestions().stream()
-        .min(Comparator.comparingInt(known -> Strokes.between(typed, known)))
+        .min(Comparator.comparingInt(known -> EditDistance.between(typed, known)))
         .map(nearest -> "; did you mean " + nearest + "?")
         .orElse("");
   }

@@ -54,7 +54,7 @@ final class CanICommand implements Callable<Integer> {
       parent.terminal.note(
           "checked the permissions of " + String.join(", ", answer.getPrincipalsList()));
     }
-    parent.print(answer.getAllowed() ? "yes" : "no", Json.fields(answer));
+    parent.print(answer.getAllowed() ? "yes" : "no", answer);
     return answer.getAllowed() ? ExitCode.OK : ExitCode.REFUSED;
   }
 }

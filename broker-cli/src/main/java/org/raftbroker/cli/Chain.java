@@ -1,5 +1,6 @@
 package org.raftbroker.cli;
 
+import com.google.gson.JsonPrimitive;
 import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
 import java.util.Locale;
@@ -100,12 +101,18 @@ final class Chain {
 
   Map<String, Object> json() {
     return Json.object(
-        "messages", messages,
-        "firstId", firstId,
-        "lastId", lastId,
-        "reservedIds", reserved,
-        // Scripts use this name, which is older than the removal of messages.
-        "gapsOfExpired", gaps,
-        "checksum", Integer.toUnsignedLong(lastChecksum));
+        "messages",
+        messages,
+        "firstId",
+        firstId,
+        "lastId",
+        lastId,
+        "reservedIds",
+        reserved,
+        "gaps",
+        gaps,
+        // A number, like the checksum of a message: it has only 32 bits.
+        "checksum",
+        new JsonPrimitive(Integer.toUnsignedLong(lastChecksum)));
   }
 }

@@ -7,7 +7,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.raftbroker.cli.ClusterView.MemberView;
 import org.raftbroker.client.BrokerClientException;
-import org.raftbroker.client.Repeatable;
+import org.raftbroker.client.RetryPolicy;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.ClusterDescription;
@@ -104,12 +104,12 @@ final class ClusterCommand implements Callable<Integer> {
       @Parameters(paramLabel = "ID", description = MEMBER) String id, @Mixin WaitOptions wait)
       throws InterruptedException {
     ClusterDescription changed =
-        change(ChangeClusterRequest.newBuilder().setDrain(id), Repeatable.ALWAYS);
+        change(ChangeClusterRequest.newBuilder().setDrain(id), RetryPolicy.ALWAYS);
     warnIfPaused(changed);
     boolean done = wait.until(new MoveGoal.Drained(id), changed, parent);
     parent.print(
         done ? id + " is drained: it has no replicas" : id + " is being drained",
-        Json.object("member", id, "membership", "draining", "done", done));
+        Json.object("member", id, "membership", "DRAINING", "done", done));
   }
 
   @Command(
@@ -119,9 +119,9 @@ final class ClusterCommand implements Callable<Integer> {
       })
   void activate(@Parameters(paramLabel = "ID", description = MEMBER) String id)
       throws InterruptedException {
-    change(ChangeClusterRequest.newBuilder().setActivate(id), Repeatable.ALWAYS);
+    change(ChangeClusterRequest.newBuilder().setActivate(id), RetryPolicy.ALWAYS);
     parent.print(
-        id + " is active: it may have replicas", Json.object("member", id, "membership", "active"));
+        id + " is active: it may have replicas", Json.object("member", id, "membership", "ACTIVE"));
   }
 
   @Command(
@@ -146,14 +146,14 @@ final class ClusterCommand implements Callable<Integer> {
         done
             ? id + " is not a member any more; its process can be stopped now"
             : id + " is being removed; let its process run until it is not a member any more",
-        Json.object("member", id, "membership", done ? null : "leaving", "done", done));
+        Json.object("member", id, "membership", done ? null : "LEAVING", "done", done));
   }
 
   private boolean remove(String id, ClusterView before, WaitOptions wait)
       throws InterruptedException {
     ClusterDescription changed;
     try {
-      changed = change(ChangeClusterRequest.newBuilder().setRemove(id), Repeatable.ALWAYS);
+      changed = change(ChangeClusterRequest.newBuilder().setRemove(id), RetryPolicy.ALWAYS);
     } catch (Failure e) {
       // The first call was not answered, but had already removed the member.
       if (e.reason().equals("MEMBER_UNKNOWN") && before.membership(id).isPresent()) {
@@ -219,8 +219,7 @@ final class ClusterCommand implements Callable<Integer> {
         MoveReplica.newBuilder().setShard(shard).setFromMemberId(from).setToMemberId(to).build();
     // If the first call succeeded, a repeat would be refused.
     ClusterDescription changed =
-        change(
-            ChangeClusterRequest.newBuilder().setMove(move), Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
+        change(ChangeClusterRequest.newBuilder().setMove(move), RetryPolicy.IF_NOT_APPLIED);
     boolean done = wait.until(new MoveGoal.Moved(shard, from, to), changed, parent);
     parent.print(
         "shard " + shard + (done ? " has moved " : " moves ") + from + " -> " + to,
@@ -247,16 +246,16 @@ final class ClusterCommand implements Callable<Integer> {
   }
 
   private void pause(boolean paused, String result) throws InterruptedException {
-    change(ChangeClusterRequest.newBuilder().setPause(paused), Repeatable.ALWAYS);
+    change(ChangeClusterRequest.newBuilder().setPause(paused), RetryPolicy.ALWAYS);
     parent.print(result, Json.object("paused", paused));
   }
 
   /** Changes the cluster map and returns the changed one. */
-  private ClusterDescription change(ChangeClusterRequest.Builder change, Repeatable repeatable)
+  private ClusterDescription change(ChangeClusterRequest.Builder change, RetryPolicy retryPolicy)
       throws InterruptedException {
     Servers servers = parent.servers();
     try {
-      return servers.change(AdminGrpc.getChangeClusterMethod(), change.build(), repeatable);
+      return servers.change(AdminGrpc.getChangeClusterMethod(), change.build(), retryPolicy);
     } catch (Failure e) {
       throw e.code().equals("UNIMPLEMENTED")
           ? new Failure(e.code(), "SERVER_TOO_OLD", e.text(), e.exitCode())

@@ -79,7 +79,7 @@ final class ClusterReport {
     TextTable table =
         new TextTable(
             "SHARD,MEMBER,ROLE,TERM,COMMIT,APPLIED,LAG,SNAPSHOT,SUBJECTS,STORE,"
-                + (archived ? "BACKLOG" : ""));
+                + (archived ? "ARCHIVE-BACKLOG" : ""));
     for (ShardReplicas shard : view.shards()) {
       for (Placed placed : shard.replicas()) {
         Replica replica = placed.replica();
@@ -94,14 +94,14 @@ final class ClusterReport {
             replica.getSnapshotIndex(),
             replica.getSubjects(),
             Quantity.size(replica.getStoreBytes()),
-            archived ? backlog(placed, shard) : "");
+            archived ? archiveBacklog(placed, shard) : "");
       }
     }
     return table;
   }
 
-  /** Returns the backlog for the leader, where the archiver works; otherwise "-". */
-  private static String backlog(Placed placed, ShardReplicas shard) {
+  /** Returns the archive backlog for the leader, where the archiver works; otherwise "-". */
+  private static String archiveBacklog(Placed placed, ShardReplicas shard) {
     return shard
         .leader()
         .filter(placed::equals)
@@ -143,7 +143,7 @@ final class ClusterReport {
             "raftAddress", member.member().getRaftAddress(),
             "httpAddress", member.member().getHttpAddress());
     view.membership(member.member().getId())
-        .ifPresent(membership -> json.put("membership", lowerCase(membership)));
+        .ifPresent(membership -> json.put("membership", membership.name()));
     json.put("up", member.up());
     json.put("left", member.left());
     NodeDescription node = member.description();
@@ -183,21 +183,9 @@ final class ClusterReport {
   }
 
   private static Map<String, Object> json(Placed placed, ShardReplicas shard) {
-    Replica replica = placed.replica();
-    return Json.object(
-        "member", placed.memberId(),
-        "role", lowerCase(replica.getRole()),
-        "term", replica.getTerm(),
-        "commitIndex", replica.getCommitIndex(),
-        "appliedIndex", replica.getAppliedIndex(),
-        "lag", shard.lag(placed),
-        "snapshotIndex", replica.getSnapshotIndex(),
-        "subjects", replica.getSubjects(),
-        "storeBytes", replica.getStoreBytes(),
-        "backlogMessages", replica.getArchiveBacklogMessages(),
-        "backlogBytes", replica.getArchiveBacklogBytes(),
-        "archivedIndex", replica.getArchivedIndex(),
-        "problem", replica.getProblem());
+    Map<String, Object> json = Json.object("member", placed.memberId(), "lag", shard.lag(placed));
+    json.putAll(Json.fields(placed.replica()));
+    return json;
   }
 
   private static String lowerCase(Enum<?> value) {

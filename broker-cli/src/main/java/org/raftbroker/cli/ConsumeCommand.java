@@ -1,7 +1,6 @@
 package org.raftbroker.cli;
 
 import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -12,6 +11,7 @@ import org.raftbroker.client.Worker;
 import org.raftbroker.client.WorkerListener;
 import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.GroupStatus;
+import org.raftbroker.proto.LeasedMessage;
 import org.raftbroker.proto.Settlement;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -78,10 +78,13 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
   private void print(Delivery delivery) throws Exception {
     Worker worker = started.get();
     if (parent.json()) {
-      Map<String, Object> json = Json.message(delivery.message());
-      json.put("attempt", delivery.attempt());
-      json.put("lastFailure", delivery.lastFailure());
-      parent.terminal.line(Json.line(json));
+      parent.terminal.line(
+          Json.line(
+              LeasedMessage.newBuilder()
+                  .setLease(delivery.lease())
+                  .setMessage(delivery.message())
+                  .setLastFailure(delivery.lastFailure())
+                  .build()));
     } else {
       parent.print(delivery.message(), raw, !raw, withIds);
     }

@@ -3,7 +3,6 @@ package org.raftbroker.cli;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.GroupsCommand.Named;
 import org.raftbroker.client.Groups;
@@ -57,7 +56,7 @@ final class DeadLettersCommand {
   void list(@Mixin Named group) {
     parent.print(
         groups().deadLetters(group.name),
-        "SUBJECT,ID,ATTEMPTS,PARKED,WORKER,REASON",
+        "SUBJECT,ID,ATTEMPTS,DEAD-LETTERED,WORKER,REASON",
         letter ->
             List.of(
                 letter.getSubject(),
@@ -65,8 +64,7 @@ final class DeadLettersCommand {
                 letter.getAttempts(),
                 Instant.ofEpochMilli(letter.getDeadLetteredAtMillis()),
                 cell(letter.getWorker()),
-                cell(letter.getReason())),
-        DeadLettersCommand::json);
+                cell(letter.getReason())));
   }
 
   @Command(description = "Prints the body of a dead letter; in JSON, also its headers and reason.")
@@ -80,8 +78,7 @@ final class DeadLettersCommand {
       throws InterruptedException {
     DeadLetter letter = Servers.answer(groups().readDeadLetter(group.name, subject, id));
     if (parent.json()) {
-      parent.terminal.line(
-          Json.line(Json.withContent(json(letter), letter.getHeadersMap(), letter.getBody())));
+      parent.terminal.line(Json.line(letter));
     } else {
       parent.terminal.body(letter.getBody(), raw);
     }
@@ -167,12 +164,5 @@ final class DeadLettersCommand {
   /** Replaces line ends and escape sequences, because workers may report any text. */
   private static String cell(String text) {
     return text.isEmpty() ? "-" : text.replaceAll("\\p{Cc}+", " ");
-  }
-
-  private static Map<String, Object> json(DeadLetter letter) {
-    Map<String, Object> json = Json.fields(letter);
-    json.remove("body");
-    json.remove("headers");
-    return json;
   }
 }

@@ -33,6 +33,7 @@ final class Failure extends RuntimeException {
               "the cluster continues by itself; see 'brokerctl cluster' and --wait-timeout"),
           Map.entry("MOVE_CHANGED", "see 'brokerctl cluster'"),
           Map.entry("NO_QUORUM", "see 'brokerctl cluster' for which nodes are down"),
+          Map.entry("TIMED_OUT", "the command may have taken effect; see --timeout"),
           Map.entry("REPLICA_UNAVAILABLE", "see 'brokerctl cluster' for the cause"),
           Map.entry("SHUTTING_DOWN", "name other nodes in --server"));
 

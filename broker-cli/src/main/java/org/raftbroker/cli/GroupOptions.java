@@ -8,12 +8,12 @@ import picocli.CommandLine.Option;
 /** The settings of a group that can be changed, as options. */
 final class GroupOptions {
   @Option(
-      names = "--run",
+      names = "--batch-size",
       paramLabel = "N",
       description =
-          "Most messages of a subject that a worker receives at once: 1 to 1000. Longer runs make"
+          "Most messages of a subject that a worker receives at once: 1 to 1000. Larger batches make"
               + " a single subject faster. In a new group: 1.")
-  @Nullable Integer run;
+  @Nullable Integer batchSize;
 
   @Option(
       names = "--lease",
@@ -49,8 +49,8 @@ final class GroupOptions {
 
   GroupSettings.Builder settings() {
     GroupSettings.Builder settings = GroupSettings.newBuilder();
-    if (run != null) {
-      settings.setMaxBatchSize(run);
+    if (batchSize != null) {
+      settings.setMaxBatchSize(batchSize);
     }
     if (lease != null) {
       settings.setLeaseMillis(lease.toMillis());

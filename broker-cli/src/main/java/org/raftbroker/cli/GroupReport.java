@@ -4,12 +4,14 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import org.raftbroker.config.Units;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 
 /** Formats groups for people. */
 final class GroupReport {
-  static final String TITLES = "GROUP,BACKLOG,OLDEST,IN-FLIGHT,PARKED,WORKERS,PAUSED,SUBJECTS";
+  static final String TITLES =
+      "GROUP,BACKLOG,OLDEST,IN-FLIGHT,DEAD-LETTERS,WORKERS,PAUSED,SUBJECTS";
 
   private static final String UNCOUNTED = "not counted yet";
 
@@ -32,12 +34,12 @@ final class GroupReport {
         "oldest: " + (counted ? oldest : UNCOUNTED),
         "stopped subjects: " + (counted ? group.getStoppedSubjects() : UNCOUNTED),
         "in flight: " + group.getInFlight(),
-        "parked: " + group.getDeadLetters(),
+        "dead letters: " + group.getDeadLetters(),
         "workers: " + group.getWorkers(),
         "created: " + Instant.ofEpochMilli(group.getCreatedAtMillis()),
         "unordered: " + yesOrNo(settings.getUnordered()),
         "fair tokens: " + settings.getFairnessDepth(),
-        "run: " + settings.getMaxBatchSize(),
+        "batch size: " + settings.getMaxBatchSize(),
         "lease: " + duration(settings.getLeaseMillis()),
         "max attempts: " + settings.getMaxAttempts(),
         "retry min: " + duration(settings.getRetryMinMillis()),
@@ -65,7 +67,7 @@ final class GroupReport {
   }
 
   private static String duration(long millis) {
-    return millis % 1000 == 0 ? Quantity.exactDuration(millis / 1000) : millis + "ms";
+    return Units.format(Duration.ofMillis(millis));
   }
 
   private static String yesOrNo(boolean value) {

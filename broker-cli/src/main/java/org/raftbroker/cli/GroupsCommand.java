@@ -73,12 +73,12 @@ final class GroupsCommand {
             .setUnordered(unordered)
             .setFairnessDepth(fairnessDepth)
             .setPaused(paused);
-    print(parent.servers().patient().groups().create(group.name, settings.build(), from));
+    print(parent.servers().retrying().groups().create(group.name, settings.build(), from));
   }
 
   @Command(description = "Lists groups by name, with their backlogs as last counted.")
   void list() {
-    parent.print(groups().list(), GroupReport.TITLES, GroupReport::row, Json::fields);
+    parent.print(groups().list(), GroupReport.TITLES, GroupReport::row);
   }
 
   @Command(description = "Counts a group's backlog, and prints its state and settings.")
@@ -147,20 +147,20 @@ final class GroupsCommand {
   void delete(@Mixin Named group, @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
     if (confirmation.needed(parent.terminal)) {
-      long parked = Servers.answer(groups().describe(group.name)).getDeadLetters();
+      long letters = Servers.answer(groups().describe(group.name)).getDeadLetters();
       confirmation.ask(
           parent.terminal,
           "group",
           group.name,
           "this removes %s, its record of settled messages and its %s for good"
-              .formatted(group.name, Quantity.count(parked, "dead letter")));
+              .formatted(group.name, Quantity.count(letters, "dead letter")));
     }
     Servers.answer(groups().delete(group.name));
     parent.print("deleted " + group.name, Json.object("name", group.name));
   }
 
   private void change(Named group, GroupSettings.Builder settings) throws InterruptedException {
-    print(parent.servers().patient().groups().update(group.name, settings.build()));
+    print(parent.servers().retrying().groups().update(group.name, settings.build()));
   }
 
   private Groups groups() {
@@ -169,6 +169,6 @@ final class GroupsCommand {
 
   private void print(CompletableFuture<GroupDescription> call) throws InterruptedException {
     GroupDescription group = Servers.answer(call);
-    parent.print(GroupReport.text(group), Json.fields(group));
+    parent.print(GroupReport.text(group), group);
   }
 }

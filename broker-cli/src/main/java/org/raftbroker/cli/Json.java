@@ -2,20 +2,22 @@ package org.raftbroker.cli;
 
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
-import com.google.protobuf.ByteString;
-import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonParser;
+import com.google.gson.LongSerializationPolicy;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
-import java.util.Base64;
+import com.google.protobuf.util.JsonFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.proto.MessageResponse;
 
-/** Writes JSON for scripts: one value for each line, with the names of the contract. */
+/**
+ * Writes JSON for scripts, one value for each line. A message of the contract has protobuf's
+ * standard mapping, as in the console: names in lowerCamelCase, 64-bit numbers and bytes (base64)
+ * as strings. The objects of brokerctl's own also have 64-bit numbers as strings.
+ */
 final class Json {
-  private static final Gson GSON =
-      new GsonBuilder().serializeNulls().disableHtmlEscaping().create();
-
   private Json() {}
 
   /** Returns an object with these fields, in this order: a name, its value, the next name, … */
@@ -27,56 +29,32 @@ final class Json {
     return object;
   }
 
-  /** Returns all fields of a message, with the names and in the order of the contract. */
-  static Map<String, Object> fields(Message message) {
-    Map<String, Object> fields = new LinkedHashMap<>();
-    for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
-      Object value = message.getField(field);
-      fields.put(field.getJsonName(), value instanceof Message inner ? fields(inner) : value);
-    }
-    return fields;
+  /** Returns the fields of a message, for an object that has further ones. */
+  static Map<String, JsonElement> fields(Message message) {
+    return JsonParser.parseString(line(message)).getAsJsonObject().asMap();
   }
 
   static String line(Map<String, Object> object) {
-    return GSON.toJson(object);
+    return Printers.GSON.toJson(object);
   }
 
-  static Map<String, Object> message(MessageResponse message) {
-    Map<String, Object> json =
-        object(
-            "subject", message.getSubject(),
-            "id", message.getId(),
-            "publishedAtMillis", message.getPublishedAtMillis());
-    if (message.getExpiresAtMillis() != 0) {
-      json.put("expiresAtMillis", message.getExpiresAtMillis());
+  static String line(Message message) {
+    try {
+      return Printers.PROTOBUF.print(message);
+    } catch (InvalidProtocolBufferException e) {
+      throw new IllegalStateException(e); // only fails for an Any with an unknown type
     }
-    if (message.getDeliverAtMillis() != 0) {
-      json.put("deliverAtMillis", message.getDeliverAtMillis());
-    }
-    json.put("previousId", message.getPreviousId());
-    json.put("checksum", Integer.toUnsignedLong(message.getChecksum()));
-    return withContent(withPosition(json, message), message.getHeadersMap(), message.getBody());
   }
 
-  /** Adds the position of a pattern's frame to an object. */
-  static Map<String, Object> withPosition(Map<String, Object> json, MessageResponse frame) {
-    if (!frame.getPosition().isEmpty()) {
-      json.put("position", StartAtConverter.text(frame.getPosition()));
-    }
-    return json;
-  }
-
-  /** Adds headers and a body to an object. */
-  static Map<String, Object> withContent(
-      Map<String, Object> json, Map<String, String> headers, ByteString body) {
-    if (!headers.isEmpty()) {
-      json.put("headers", headers);
-    }
-    if (body.isValidUtf8()) {
-      json.put("body", body.toStringUtf8());
-    } else {
-      json.put("bodyBase64", Base64.getEncoder().encodeToString(body.toByteArray()));
-    }
-    return json;
+  /** A class of its own, so that a command that prints text does not load the libraries. */
+  private static final class Printers {
+    static final Gson GSON =
+        new GsonBuilder()
+            .serializeNulls()
+            .disableHtmlEscaping()
+            .setLongSerializationPolicy(LongSerializationPolicy.STRING)
+            .create();
+    static final JsonFormat.Printer PROTOBUF =
+        JsonFormat.printer().omittingInsignificantWhitespace().alwaysPrintFieldsWithNoPresence();
   }
 }

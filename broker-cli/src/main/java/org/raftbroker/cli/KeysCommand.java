@@ -59,8 +59,7 @@ final class KeysCommand extends PolicyCommand {
                 key.getName(),
                 key.getExpiresAtMillis() == 0
                     ? "never"
-                    : Instant.ofEpochMilli(key.getExpiresAtMillis())),
-        key -> Json.object("name", key.getName(), "expiresAtMillis", key.getExpiresAtMillis()));
+                    : Instant.ofEpochMilli(key.getExpiresAtMillis())));
   }
 
   @Command(description = "Revokes a key, removes its permissions and ends its streams.")

@@ -115,7 +115,9 @@ final class LinePublisher {
                 published,
                 firstUnknown,
                 lastSent,
-                key == null ? "; with --key a repeat is safe" : "; repeat with the same --key");
+                key == null
+                    ? "; with --idempotency-key a repeat is safe"
+                    : "; repeat with the same --idempotency-key");
     return new Failure(cause.code(), cause.reason(), text, cause.exitCode());
   }
 }

@@ -83,7 +83,7 @@ final class MoveWait {
     version = map.getVersion();
     List<String> addresses =
         map.getMembersList().stream().map(ClusterMember::getGrpcAddress).toList();
-    brokerctl.servers().client().alsoAsk(addresses);
+    brokerctl.servers().client().addServers(addresses);
   }
 
   private void show(String left) {

@@ -77,15 +77,7 @@ final class PermissionsCommand extends PolicyCommand {
         policy().getPermissionsList().stream()
             .sorted(Comparator.comparing(Permission::getPrincipal)),
         "PRINCIPAL,ACTIONS,SUBJECTS",
-        each -> List.of(each.getPrincipal(), String.join(",", actions(each)), each.getSubjects()),
-        each ->
-            Json.object(
-                "principal",
-                each.getPrincipal(),
-                "actions",
-                actions(each),
-                "subjects",
-                each.getSubjects()));
+        each -> List.of(each.getPrincipal(), String.join(",", actions(each)), each.getSubjects()));
   }
 
   private static List<String> actions(Permission permission) {

@@ -1,7 +1,7 @@
 package org.raftbroker.cli;
 
 import java.util.List;
-import org.raftbroker.client.Repeatable;
+import org.raftbroker.client.RetryPolicy;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
@@ -20,20 +20,20 @@ abstract class PolicyCommand {
 
   /** Adds or changes something, which is safe to repeat. */
   final void put(ChangeAccessRequest.Builder change) throws InterruptedException {
-    change(change, Repeatable.ALWAYS);
+    change(change, RetryPolicy.ALWAYS);
   }
 
   /** Removes something. A repetition would report that it does not exist. */
   final void remove(ChangeAccessRequest.Builder change) throws InterruptedException {
-    change(change, Repeatable.IF_IT_CANNOT_HAVE_HAPPENED);
+    change(change, RetryPolicy.IF_NOT_APPLIED);
   }
 
-  private void change(ChangeAccessRequest.Builder change, Repeatable repeatable)
+  private void change(ChangeAccessRequest.Builder change, RetryPolicy retryPolicy)
       throws InterruptedException {
     List<String> behind =
         parent
             .servers()
-            .change(AdminGrpc.getChangeAccessMethod(), change.build(), repeatable)
+            .change(AdminGrpc.getChangeAccessMethod(), change.build(), retryPolicy)
             .getUnconfirmedMembersList();
     if (!behind.isEmpty()) {
       parent.terminal.note(

@@ -56,10 +56,10 @@ final class PublishCommand implements Callable<Integer> {
   Map<String, String> headers = Map.of();
 
   @Option(
-      names = "--key",
+      names = "--idempotency-key",
       paramLabel = "KEY",
       description = {
-        "Idempotency key: a repeat with the same key returns the first id. Default: a new"
+        "A repeat with the same key returns the first id. Default: a new"
             + " one, so that retries within --timeout publish once.",
         "With -, line N gets KEY-N: the whole command can be repeated after a failure, and lines"
             + " that were published are not published again."

@@ -29,26 +29,4 @@ final class Quantity {
     return String.format(
         Locale.ROOT, unit == 0 ? "%.0f %s" : "%.1f %s", size, SIZE_UNITS.get(unit));
   }
-
-  /** Returns an exact size that {@link SizeConverter} can parse, such as {@code 64KiB}. */
-  static String exactSize(long bytes) {
-    long size = bytes;
-    int unit = 0;
-    while (size != 0 && size % 1024 == 0 && unit < SIZE_UNITS.size() - 1) {
-      size /= 1024;
-      unit++;
-    }
-    return unit == 0 ? Long.toString(size) : size + SIZE_UNITS.get(unit);
-  }
-
-  /** Returns an exact duration that {@link DurationConverter} can parse, such as {@code 36h}. */
-  static String exactDuration(long seconds) {
-    if (seconds % 86_400 == 0) {
-      return seconds / 86_400 + "d";
-    }
-    if (seconds % 3_600 == 0) {
-      return seconds / 3_600 + "h";
-    }
-    return seconds % 60 == 0 ? seconds / 60 + "m" : seconds + "s";
-  }
 }

@@ -16,7 +16,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
-import org.raftbroker.client.Repeatable;
+import org.raftbroker.client.RetryPolicy;
 
 /** The nodes that a command uses, and the client for them. One thread. */
 final class Servers implements AutoCloseable {
@@ -55,28 +55,28 @@ final class Servers implements AutoCloseable {
   }
 
   /** Returns a client that tries until the timeout, for changes during an election. */
-  BrokerClient patient() {
-    return client.withPatience(timeout);
+  BrokerClient retrying() {
+    return client.withRetryFor(timeout);
   }
 
-  /** Returns a patient client that leaves a silent node long before the timeout. */
+  /** Returns a retrying client that leaves a silent node long before the timeout. */
   BrokerClient publishing() {
-    return patient().withAttemptTimeout(PUBLISH_ATTEMPT);
+    return retrying().withAttemptTimeout(PUBLISH_ATTEMPT);
   }
 
   /** Asks a question at one server after another, once each. */
   <Q, A> A ask(MethodDescriptor<Q, A> method, Q question) throws InterruptedException {
-    return answer(client.call(method, question, Repeatable.ALWAYS));
+    return answer(client.call(method, question, RetryPolicy.ALWAYS));
   }
 
   /**
    * Makes a change. One that can be repeated is tried until the timeout, so that it succeeds
    * despite an election. Any other is sent at most once.
    */
-  <Q, A> A change(MethodDescriptor<Q, A> method, Q change, Repeatable repeatable)
+  <Q, A> A change(MethodDescriptor<Q, A> method, Q change, RetryPolicy retryPolicy)
       throws InterruptedException {
-    BrokerClient suited = repeatable == Repeatable.ALWAYS ? patient() : client;
-    return answer(suited.call(method, change, repeatable));
+    BrokerClient suited = retryPolicy == RetryPolicy.ALWAYS ? retrying() : client;
+    return answer(suited.call(method, change, retryPolicy));
   }
 
   /** Waits for an answer; a failed call becomes a {@link Failure}. */
@@ -102,7 +102,7 @@ final class Servers implements AutoCloseable {
       return BrokerClient.builder(addresses.toArray(String[]::new))
           .timeout(timeout)
           .attemptTimeout(timeout)
-          .patience(Duration.ZERO)
+          .retryFor(Duration.ZERO)
           .connector(this::channel)
           .build();
     } catch (IllegalArgumentException e) {

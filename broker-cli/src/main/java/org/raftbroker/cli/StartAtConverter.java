@@ -24,8 +24,7 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
 
   /** Returns a position as {@link #convert} accepts it. */
   static String text(ByteString position) {
-    return POSITION
-        + Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray());
+    return POSITION + Base64.getEncoder().encodeToString(position.toByteArray());
   }
 
   @Override
@@ -42,7 +41,7 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
       }
       if (text.startsWith(POSITION)) {
         String encoded = text.substring(POSITION.length());
-        return StartAt.position(ByteString.copyFrom(Base64.getUrlDecoder().decode(encoded)));
+        return StartAt.position(ByteString.copyFrom(Base64.getDecoder().decode(encoded)));
       }
       if (text.matches("-?[0-9]+")) {
         long number = Long.parseLong(text);
@@ -53,7 +52,7 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
       return StartAt.time(time(text));
     } catch (IllegalArgumentException | DateTimeException e) {
       throw new TypeConversionException(
-          "'%s' is none of: new, earliest, an id (42 or id:42), a position as --output json prints it, %s"
+          "'%s' is none of: new, earliest, an id (42 or id:42), position:P with a position that --output json has printed, %s"
               .formatted(text, TIMES));
     }
   }

@@ -1,6 +1,7 @@
 package org.raftbroker.cli;
 
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.config.Units;
 import org.raftbroker.proto.admin.SubjectSettings;
 import picocli.CommandLine.Option;
 
@@ -72,7 +73,7 @@ final class SubjectOptions {
           String.format(
               "--max-body %s is above %s bytes; write a smaller size, or 0 for"
                   + " limits.maxBodyBytes of the nodes",
-              Quantity.exactSize(bytes), Integer.MAX_VALUE));
+              Units.format(bytes), Integer.MAX_VALUE));
     }
     return (int) bytes;
   }

@@ -1,10 +1,12 @@
 package org.raftbroker.cli;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
+import org.raftbroker.config.Units;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 
@@ -44,7 +46,7 @@ final class SubjectReport {
   }
 
   static String json(SubjectDescription subject) {
-    return Json.line(Json.fields(subject));
+    return Json.line(subject);
   }
 
   /** Returns an empty table for subjects; add a {@link #row} for each. */
@@ -87,15 +89,19 @@ final class SubjectReport {
         new Setting(
             "default expiration",
             settings.getDefaultExpirationSeconds(),
-            Quantity::exactDuration,
+            SubjectReport::duration,
             "never"),
         new Setting(
             "max body",
             settings.getMaxBodyBytes(),
-            Quantity::exactSize,
+            Units::format,
             "limits.maxBodyBytes of the nodes"),
         new Setting("max messages", settings.getMaxMessages(), Long::toString, NO_LIMIT),
-        new Setting("max age", settings.getMaxAgeSeconds(), Quantity::exactDuration, NO_LIMIT),
-        new Setting("max bytes", settings.getMaxBytes(), Quantity::exactSize, NO_LIMIT));
+        new Setting("max age", settings.getMaxAgeSeconds(), SubjectReport::duration, NO_LIMIT),
+        new Setting("max bytes", settings.getMaxBytes(), Units::format, NO_LIMIT));
+  }
+
+  private static String duration(long seconds) {
+    return Units.format(Duration.ofSeconds(seconds));
   }
 }

@@ -57,7 +57,7 @@ final class SubjectsCommand {
     if (settings.equals(SubjectSettings.getDefaultInstance())) {
       throw Failure.usage("nothing to change; give at least one setting, such as --max-age 30d");
     }
-    print(Servers.answer(parent.servers().patient().subjects().update(subject, settings)));
+    print(Servers.answer(parent.servers().retrying().subjects().update(subject, settings)));
   }
 
   @Command(description = "Prints a subject's ids, messages, sizes and settings.")
@@ -159,7 +159,7 @@ final class SubjectsCommand {
         Servers.answer(
             upToId == null
                 ? subjects().purge(subject, 0)
-                : parent.servers().patient().subjects().purge(subject, upToId));
+                : parent.servers().retrying().subjects().purge(subject, upToId));
     parent.print(
         "purged " + subject + ": the first id that may still exist is " + firstId,
         Json.object("subject", subject, "firstId", firstId));

@@ -1,7 +1,6 @@
 package org.raftbroker.cli;
 
 import java.time.Duration;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -42,7 +41,7 @@ final class SubscribeCommand implements Callable<Integer> {
       converter = StartAtConverter.class,
       description =
           "new; earliest; an id (42, id:42); a time (2026-01-31T12:00:00Z, 2026-01-31,"
-              + " milliseconds since 1970 as @1769860800000); a time ago (10m). A pattern has no ids: it resumes after a position, as --output json prints it. Default: new.")
+              + " milliseconds since 1970 as @1769860800000); a time ago (10m). A pattern has no ids: it resumes after position:P, where P is a position as --output json prints it. Default: new.")
   StartAt from;
 
   @Option(
@@ -123,8 +122,7 @@ final class SubscribeCommand implements Callable<Integer> {
     }
     long headId = frame.getProgress().getHeadId();
     if (parent.json()) {
-      Map<String, Object> json = Json.object("progress", Json.object("headId", headId));
-      parent.terminal.line(Json.line(Json.withPosition(json, frame)));
+      parent.terminal.line(Json.line(frame));
     } else if (isPattern()) {
       parent.terminal.note(
           "progress: resume with --from " + StartAtConverter.text(frame.getPosition()));

@@ -75,8 +75,7 @@ final class TenantsCommand extends PolicyCommand {
                 each.getBytesPerSecond(),
                 each.getMaxStoredBytes(),
                 each.getMaxSubjects(),
-                each.getMaxSubscriptions()),
-        Json::fields);
+                each.getMaxSubscriptions()));
   }
 
   @Command(description = "Deletes a tenant. Its subjects stay, without quotas.")

@@ -7,10 +7,12 @@ import static org.assertj.core.api.Assertions.entry;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.util.JsonFormat;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -103,7 +105,7 @@ class BrokerctlTest {
   void publishPrintsJson() {
     Ctl run = ctl("publish", "orders", "hello", "--output", "json");
 
-    assertThat(run.out()).isEqualTo("{\"subject\":\"orders\",\"id\":1}\n");
+    assertThat(run.out()).isEqualTo("{\"subject\":\"orders\",\"id\":\"1\"}\n");
   }
 
   @Test
@@ -167,8 +169,8 @@ class BrokerctlTest {
 
   @Test
   void publishWithAKeyHappensOnce() {
-    assertThat(ctl("publish", "orders", "hello", "--key", "k").out()).isEqualTo("1\n");
-    assertThat(ctl("publish", "orders", "hello", "--key", "k").out()).isEqualTo("1\n");
+    assertThat(ctl("publish", "orders", "hello", "--idempotency-key", "k").out()).isEqualTo("1\n");
+    assertThat(ctl("publish", "orders", "hello", "--idempotency-key", "k").out()).isEqualTo("1\n");
     assertThat(store.head("orders")).isEqualTo(1);
   }
 
@@ -200,7 +202,7 @@ class BrokerctlTest {
   void whatMustNotHappenTwiceIsNotTriedAgain() {
     broker.refuseNext(1);
 
-    Ctl run = both("incidx", "orders");
+    Ctl run = both("reserve", "orders");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
     assertThat(other.calls()).isZero();
@@ -247,7 +249,7 @@ class BrokerctlTest {
     assertThat(run.lines()).isEmpty();
     assertThat(run.err())
         .contains("0 lines were published; it is unknown whether lines 1 to 10 were published")
-        .contains("with --key a repeat is safe");
+        .contains("with --idempotency-key a repeat is safe");
   }
 
   @Test
@@ -256,7 +258,14 @@ class BrokerctlTest {
 
     Ctl run =
         Ctl.withInput(
-            lines(2000), "--server", servers(), "publish", "orders", "-", "--key", "import-7");
+            lines(2000),
+            "--server",
+            servers(),
+            "publish",
+            "orders",
+            "-",
+            "--idempotency-key",
+            "import-7");
 
     assertThat(run.exitCode()).isZero();
     assertThat(run.lines())
@@ -285,8 +294,19 @@ class BrokerctlTest {
     assertThat(ctl("fetch", "orders", "1", "--raw").outBytes())
         .isEqualTo(ByteString.copyFrom(bytes));
     JsonObject json = json(ctl("fetch", "orders", "1", "--output", "json"));
-    assertThat(json.get("bodyBase64").getAsString()).isEqualTo("AP8Kww==");
-    assertThat(json.has("body")).isFalse();
+    assertThat(json.get("body").getAsString()).isEqualTo("AP8Kww==");
+  }
+
+  @Test
+  void jsonOfAMessageIsProtobufsStandardMapping() throws Exception {
+    ctl("publish", "orders", "hello", "--header", "k=v", "--expires", "1s");
+
+    Ctl run = ctl("fetch", "orders", "1", "--output", "json");
+
+    MessageResponse.Builder read = MessageResponse.newBuilder();
+    JsonFormat.parser().merge(run.out(), read);
+    assertThat(read.getBody().toStringUtf8()).isEqualTo("hello");
+    assertThat(run.out()).contains("\"id\":\"1\"", "\"previousId\":\"0\"");
   }
 
   @Test
@@ -297,7 +317,11 @@ class BrokerctlTest {
 
     assertThat(json.get("subject").getAsString()).isEqualTo("orders");
     assertThat(json.get("id").getAsLong()).isEqualTo(1);
-    assertThat(json.get("body").getAsString()).isEqualTo("grüße \"x\"");
+    assertThat(json.get("body").getAsString())
+        .isBase64()
+        .asBase64Decoded()
+        .asString(StandardCharsets.UTF_8)
+        .isEqualTo("grüße \"x\"");
     assertThat(json.getAsJsonObject("headers").get("k").getAsString()).isEqualTo("v");
     assertThat(json.get("publishedAtMillis").getAsLong()).isEqualTo(1000);
     assertThat(json.get("expiresAtMillis").getAsLong()).isEqualTo(2000);
@@ -324,12 +348,12 @@ class BrokerctlTest {
   }
 
   @Test
-  void incidxPrintsTheLastReservedId() {
-    assertThat(ctl("incidx", "orders").out()).isEqualTo("1\n");
+  void reservePrintsTheLastReservedId() {
+    assertThat(ctl("reserve", "orders").out()).isEqualTo("1\n");
     assertThat(ctl("incidx", "orders", "--count", "10").out()).isEqualTo("11\n");
-    assertThat(ctl("incidx", "orders", "--count", "2", "--output", "json").out())
-        .isEqualTo("{\"subject\":\"orders\",\"firstId\":12,\"newIdx\":13}\n");
-    assertThat(ctl("incidx", "orders", "--count", "0").exitCode()).isEqualTo(ExitCode.USAGE);
+    assertThat(ctl("reserve", "orders", "--count", "2", "--output", "json").out())
+        .isEqualTo("{\"subject\":\"orders\",\"firstId\":\"12\",\"newIdx\":\"13\"}\n");
+    assertThat(ctl("reserve", "orders", "--count", "0").exitCode()).isEqualTo(ExitCode.USAGE);
   }
 
   @Test
@@ -343,7 +367,7 @@ class BrokerctlTest {
       assertThat(subscriber.await().out()).isEqualTo("hi\n");
     }
     assertThat(ctl("broadcast", "news", "hi", "--output", "json").out())
-        .isEqualTo("{\"reached\":0,\"unreachableNodes\":0}\n");
+        .isEqualTo("{\"ack\":true,\"reached\":0,\"unreachableNodes\":0}\n");
   }
 
   @Test
@@ -397,7 +421,7 @@ class BrokerctlTest {
             "--output",
             "json",
             "--quiet");
-    assertThat(json(run).get("body").getAsString()).isEqualTo("a");
+    assertThat(json(run).get("body").getAsString()).isEqualTo("YQ==");
     assertThat(run.err()).isEmpty();
   }
 
@@ -415,7 +439,7 @@ class BrokerctlTest {
             "json",
             "--from",
             "earliest")) {
-      subscriber.awaitOut("{\"progress\":{\"headId\":1}}\n");
+      subscriber.awaitOut("\"progress\":{\"headId\":\"1\"}");
     }
   }
 
@@ -516,7 +540,7 @@ class BrokerctlTest {
         List.of("consume"),
         List.of("fetch"),
         List.of("broadcast"),
-        List.of("incidx"),
+        List.of("reserve"),
         List.of("subjects"),
         List.of("subjects", "create"),
         List.of("subjects", "list"),

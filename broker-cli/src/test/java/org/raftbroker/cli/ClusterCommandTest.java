@@ -98,7 +98,7 @@ class ClusterCommandTest {
     Ctl run = ctl("cluster");
 
     assertThat(run.lines())
-        .anyMatch(line -> line.matches("SHARD .* STORE +BACKLOG"))
+        .anyMatch(line -> line.matches("SHARD .* STORE +ARCHIVE-BACKLOG"))
         .anyMatch(line -> line.matches("0 +n1 +leader .* 0 B +1234 messages, 5\\.6 MiB"))
         .anyMatch(line -> line.matches("0 +n2 +follower .* 0 B +-"))
         .anyMatch(line -> line.matches("1 +n2 +leader .* 0 B +1 message, 100 B"));
@@ -137,8 +137,8 @@ class ClusterCommandTest {
             .getAsJsonArray("replicas");
 
     JsonObject with = replicas.get(1).getAsJsonObject();
-    assertThat(with.get("backlogMessages").getAsLong()).isEqualTo(1200);
-    assertThat(with.get("backlogBytes").getAsLong()).isEqualTo(5_800_000);
+    assertThat(with.get("archiveBacklogMessages").getAsLong()).isEqualTo(1200);
+    assertThat(with.get("archiveBacklogBytes").getAsLong()).isEqualTo(5_800_000);
     assertThat(with.get("archivedIndex").getAsLong()).isEqualTo(41);
     assertThat(replicas.get(0).getAsJsonObject().get("archivedIndex").getAsLong()).isEqualTo(-1);
   }

@@ -89,12 +89,12 @@ class ClusterMapTest {
         .isEqualTo("{\"paused\":false,\"shardsMoving\":1,\"shardsToGo\":0}");
     JsonArray members = json.getAsJsonArray("members");
     assertThat(members.get(0).getAsJsonObject().get("membership").getAsString())
-        .isEqualTo("draining");
+        .isEqualTo("DRAINING");
     assertThat(members.get(1).getAsJsonObject().get("membership").getAsString())
-        .isEqualTo("active");
+        .isEqualTo("ACTIVE");
     JsonObject moving = json.getAsJsonArray("shards").get(0).getAsJsonObject();
     assertThat(moving.get("wanted").toString()).isEqualTo("[\"n4\",\"n2\",\"n3\"]");
-    assertThat(moving.get("arriving").toString()).isEqualTo("[{\"member\":\"n4\",\"lag\":42}]");
+    assertThat(moving.get("arriving").toString()).isEqualTo("[{\"member\":\"n4\",\"lag\":\"42\"}]");
     assertThat(moving.get("leaving").toString()).isEqualTo("[\"n1\"]");
     JsonObject atRest = json.getAsJsonArray("shards").get(1).getAsJsonObject();
     assertThat(atRest.getAsJsonArray("arriving")).isEmpty();

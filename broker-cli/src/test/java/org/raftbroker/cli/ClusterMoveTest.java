@@ -51,13 +51,13 @@ class ClusterMoveTest {
     assertThat(run.out()).isEqualTo("n1 is being drained\n");
     assertThat(run.err()).isEmpty();
     assertThat(ctl("cluster", "drain", "n1", "--no-wait", "--output", "json").out())
-        .isEqualTo("{\"member\":\"n1\",\"membership\":\"draining\",\"done\":false}\n");
+        .isEqualTo("{\"member\":\"n1\",\"membership\":\"DRAINING\",\"done\":false}\n");
   }
 
   @Test
   void drainOfAnEmptyMemberIsDoneAtOnce() {
     assertThat(ctl("cluster", "drain", "n5", "--output", "json").out())
-        .isEqualTo("{\"member\":\"n5\",\"membership\":\"draining\",\"done\":true}\n");
+        .isEqualTo("{\"member\":\"n5\",\"membership\":\"DRAINING\",\"done\":true}\n");
   }
 
   @Test

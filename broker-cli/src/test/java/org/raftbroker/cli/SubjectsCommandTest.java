@@ -171,12 +171,12 @@ class SubjectsCommandTest {
 
     assertThat(ctl("--output", "json", "subjects", "describe", "orders").out())
         .isEqualTo(
-            "{\"subject\":\"orders\",\"shard\":0,\"lastId\":5,\"firstId\":2,\"messages\":4,"
-                + "\"storedMessages\":1,\"storedBytes\":7,"
-                + "\"archivedId\":4,\"archivedMessages\":3,\"archivedBytes\":21,"
-                + "\"createdAtMillis\":1000,"
+            "{\"subject\":\"orders\",\"shard\":0,\"lastId\":\"5\",\"firstId\":\"2\",\"messages\":\"4\","
+                + "\"storedMessages\":\"1\",\"storedBytes\":\"7\","
+                + "\"archivedId\":\"4\",\"archivedMessages\":\"3\",\"archivedBytes\":\"21\","
+                + "\"createdAtMillis\":\"1000\","
                 + "\"settings\":{\"defaultExpirationSeconds\":0,\"maxBodyBytes\":0,"
-                + "\"maxMessages\":0,\"maxAgeSeconds\":60,\"maxBytes\":1048576}}\n");
+                + "\"maxMessages\":\"0\",\"maxAgeSeconds\":60,\"maxBytes\":\"1048576\"}}\n");
   }
 
   @ParameterizedTest
@@ -354,7 +354,7 @@ class SubjectsCommandTest {
 
     Ctl run = ctl("subjects", "purge", "orders", "--up-to", "2", "--yes", "--output", "json");
 
-    assertThat(run.out()).isEqualTo("{\"subject\":\"orders\",\"firstId\":3}\n");
+    assertThat(run.out()).isEqualTo("{\"subject\":\"orders\",\"firstId\":\"3\"}\n");
     assertThat(describe("orders").getMessages()).isEqualTo(1);
   }
 
@@ -395,7 +395,7 @@ class SubjectsCommandTest {
     assertThat(ctl("subjects", "list").lines()).hasSize(1);
     assertThat(ctl("publish", "orders", "again").out()).isEqualTo("4\n");
     assertThat(ctl("subjects", "delete", "orders", "--yes", "--output", "json").out())
-        .isEqualTo("{\"subject\":\"orders\",\"nextId\":5}\n");
+        .isEqualTo("{\"subject\":\"orders\",\"nextId\":\"5\"}\n");
   }
 
   @Test

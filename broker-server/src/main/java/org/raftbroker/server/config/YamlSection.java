@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import org.raftbroker.config.ConfigSection;
+import org.raftbroker.config.Units;
 
 /** A section of a YAML file, including the environment variables that override it. */
 record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection {
@@ -70,9 +71,9 @@ record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection
         key,
         ifAbsent,
         "a size from %s to %s, such as 65536, 64KiB or 4MiB"
-            .formatted(Quantity.format(min), Quantity.format(max)),
-        value -> Quantity.format(value),
-        text -> Quantity.bytes(text).filter(value -> value >= min && value <= max));
+            .formatted(Units.format(min), Units.format(max)),
+        value -> Units.format(value),
+        text -> Units.bytes(text).filter(value -> value >= min && value <= max));
   }
 
   @Override
@@ -81,10 +82,10 @@ record YamlSection(ConfigReading reading, KeyPath path) implements ConfigSection
         key,
         ifAbsent,
         "a length of time from %s to %s, such as 250ms, 10s or 5m"
-            .formatted(Quantity.format(min), Quantity.format(max)),
-        Quantity::format,
+            .formatted(Units.format(min), Units.format(max)),
+        Units::format,
         text ->
-            Quantity.duration(text)
+            Units.duration(text)
                 .filter(value -> value.compareTo(min) >= 0 && value.compareTo(max) <= 0));
   }
 

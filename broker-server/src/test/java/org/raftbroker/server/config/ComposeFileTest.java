@@ -16,6 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
+import org.raftbroker.config.Units;
 import org.raftbroker.server.config.ComposeFile.Service;
 import org.raftbroker.server.membership.Member;
 
@@ -170,7 +171,7 @@ class ComposeFileTest {
                   assertThat(volumes).as(mount).contains(from);
                 }
               }
-              Duration grace = Quantity.duration(service.text("stop_grace_period")).orElseThrow();
+              Duration grace = Units.duration(service.text("stop_grace_period")).orElseThrow();
               if (service.isBroker()) {
                 assertThat(grace)
                     .isGreaterThan(config(service).shutdown().timeout().plus(STOP_GRACE));

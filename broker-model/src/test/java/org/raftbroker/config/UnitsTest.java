@@ -1,4 +1,4 @@
-package org.raftbroker.server.config;
+package org.raftbroker.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,7 +7,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class QuantityTest {
+class UnitsTest {
   @ParameterizedTest
   @CsvSource({
     "0, 0, 0",
@@ -22,9 +22,9 @@ class QuantityTest {
     "8388607TiB, 9223370937343148032, 8388607TiB",
   })
   void sizesAreReadAndWritten(String text, long bytes, String formatted) {
-    assertThat(Quantity.bytes(text)).contains(bytes);
-    assertThat(Quantity.format(bytes)).isEqualTo(formatted);
-    assertThat(Quantity.bytes(formatted)).contains(bytes);
+    assertThat(Units.bytes(text)).contains(bytes);
+    assertThat(Units.format(bytes)).isEqualTo(formatted);
+    assertThat(Units.bytes(formatted)).contains(bytes);
   }
 
   @ParameterizedTest
@@ -46,7 +46,7 @@ class QuantityTest {
         "\u0661"
       })
   void anythingElseIsNoSize(String text) {
-    assertThat(Quantity.bytes(text)).isEmpty();
+    assertThat(Units.bytes(text)).isEmpty();
   }
 
   @ParameterizedTest
@@ -59,18 +59,23 @@ class QuantityTest {
     "5m, 300000, 5m",
     "90 m, 5400000, 90m",
     "1h, 3600000, 1h",
+    "36h, 129600000, 36h",
+    "168h, 604800000, 7d",
+    "7d, 604800000, 7d",
+    "0, 0, 0ms",
   })
   void lengthsOfTimeAreReadAndWritten(String text, long millis, String formatted) {
     Duration duration = Duration.ofMillis(millis);
 
-    assertThat(Quantity.duration(text)).contains(duration);
-    assertThat(Quantity.format(duration)).isEqualTo(formatted);
-    assertThat(Quantity.duration(formatted)).contains(duration);
+    assertThat(Units.duration(text)).contains(duration);
+    assertThat(Units.format(duration)).isEqualTo(formatted);
+    assertThat(Units.duration(formatted)).contains(duration);
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "10", "-1s", "1.5s", "1 min", "10S", "1d", "PT10S", "s"})
+  @ValueSource(
+      strings = {"", "10", "-1s", "1.5s", "1 min", "10S", "1w", "1000000000d", "PT10S", "s"})
   void anythingElseIsNoLengthOfTime(String text) {
-    assertThat(Quantity.duration(text)).isEmpty();
+    assertThat(Units.duration(text)).isEmpty();
   }
 }

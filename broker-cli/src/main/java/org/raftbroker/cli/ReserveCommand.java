@@ -8,9 +8,10 @@ import picocli.CommandLine.ParentCommand;
 
 /** Reserves ids. */
 @Command(
-    name = "incidx",
+    name = "reserve",
+    aliases = "incidx", // the name of the call in the contract
     description = "Reserves the next ids of a subject and prints the last of them.")
-final class IncIdxCommand implements Callable<Integer> {
+final class ReserveCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;
 
   @Parameters(paramLabel = "SUBJECT", description = "The subject whose ids to reserve.")
