@@ -58,10 +58,6 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
-      <artifactId>raftbroker-proto</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
@@ -86,6 +82,11 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-proto</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

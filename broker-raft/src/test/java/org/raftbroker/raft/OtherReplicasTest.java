@@ -74,6 +74,13 @@ final class OtherReplicasTest {
   }
 
   @Test
+  void replicaThatTimesOutIsPassedOver() {
+    failureByMember.put("n1", new BrokerException(Reason.TIMED_OUT, "too slow"));
+
+    assertThat(ask()).isEqualTo("n2");
+  }
+
+  @Test
   void goesRoundAgainBecauseReplicasComeBack() {
     placed = List.of("n9");
     var unused = timer.schedule(() -> placed = List.of("n4"), 100, TimeUnit.MILLISECONDS);

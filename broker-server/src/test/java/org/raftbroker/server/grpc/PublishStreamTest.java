@@ -110,6 +110,21 @@ final class PublishStreamTest {
   }
 
   @Test
+  void aUnaryPublishWhoseDeadlineEndsFirstTimesOut() {
+    started = nodeWithHeldShards(LimitsConfig.DEFAULT);
+    PublishRequest request = PublishRequest.newBuilder().setSubject("orders").build();
+
+    // The node answers 100 ms before the deadline, which a busy machine may miss.
+    Awaitility.await()
+        .atMost(30, TimeUnit.SECONDS)
+        .until(
+            () ->
+                Refusal.of(
+                    () -> node().broker().withDeadlineAfter(1, TimeUnit.SECONDS).publish(request)),
+            refusal -> refusal.code() == Code.UNAVAILABLE && refusal.reason().equals("TIMED_OUT"));
+  }
+
+  @Test
   void failureOfAShardIsAnsweredInPlaceWithAHintToRetry() throws Exception {
     started = nodeWithHeldShards(LimitsConfig.DEFAULT);
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();

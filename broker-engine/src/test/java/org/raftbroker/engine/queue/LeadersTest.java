@@ -1,0 +1,81 @@
+package org.raftbroker.engine.queue;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.queue.dispatch.Link;
+import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchResponse;
+import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.raft.Shards;
+
+class LeadersTest {
+  @TempDir Path directory;
+
+  @ParameterizedTest
+  @EnumSource(names = {"NO_QUORUM", "TIMED_OUT", "REPLICA_UNAVAILABLE"})
+  void asksAgainAfterAnOutage(Reason reason) {
+    assertThat(askLeaderThatRefusesOnce(reason).getNumber()).isOne();
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"GROUP_NOT_FOUND", "DISK_FULL", "CONFLICT"})
+  void passesOtherRefusalsOn(Reason reason) {
+    assertThatThrownBy(() -> askLeaderThatRefusesOnce(reason))
+        .extracting(BrokerException::reasonOf)
+        .isEqualTo(reason);
+  }
+
+  private GroupAnswer askLeaderThatRefusesOnce(Reason reason) {
+    ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+    try (LeaderOfOne n1 = new LeaderOfOne(directory, 1 << 20);
+        Dispatchers own = new Dispatchers(List.of(n1.shard), n1)) {
+      Shards shards = new Shards(List.of(n1.shard));
+      return new Leaders("n2", shards, own, new RefusesOnce(reason), () -> timer)
+          .ask(0, GroupQuestion.newBuilder())
+          .join();
+    } finally {
+      timer.shutdownNow();
+    }
+  }
+
+  private static final class RefusesOnce implements RemoteDispatchers {
+    private final Reason reason;
+    private final AtomicBoolean hasRefused = new AtomicBoolean();
+
+    RefusesOnce(Reason reason) {
+      this.reason = reason;
+    }
+
+    @Override
+    public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
+      GroupAnswer.Builder answer = GroupAnswer.newBuilder();
+      return completedFuture(
+          hasRefused.getAndSet(true)
+              ? answer.setNumber(1).build()
+              : answer.setRefusal(new BrokerException(reason, "refused").toProto()).build());
+    }
+
+    @Override
+    public Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
+      throw new UnsupportedOperationException();
+    }
+  }
+}

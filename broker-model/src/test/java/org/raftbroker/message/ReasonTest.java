@@ -1,0 +1,22 @@
+package org.raftbroker.message;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.proto.peer.RefusalAnswer;
+
+class ReasonTest {
+  @Test
+  void nodesRetryOnlyWhatAnotherReplicaOrLeaderMayServe() {
+    assertThat(Stream.of(Reason.values()).filter(Reason::isOutage))
+        .containsExactlyInAnyOrder(Reason.NO_QUORUM, Reason.TIMED_OUT, Reason.REPLICA_UNAVAILABLE);
+  }
+
+  @Test
+  void aReasonOfANewerVersionIsAnOutage() {
+    RefusalAnswer refusal = RefusalAnswer.newBuilder().setReason("NOT_INVENTED_YET").build();
+
+    assertThat(BrokerException.of(refusal).reason().isOutage()).isTrue();
+  }
+}

@@ -1,0 +1,82 @@
+package org.raftbroker.storage.rocksdb;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import java.util.HexFormat;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.proto.log.LogProto;
+
+/**
+ * Pins the values of rows that resemble messages of the API. If these bytes must change, raise
+ * {@link Rows#FORMAT}.
+ */
+final class DiskFormatTest {
+  private static final ByteString BODY = ByteString.copyFromUtf8("b");
+
+  @Test
+  void theLogImportsNoTypeOfTheApi() {
+    assertThat(LogProto.getDescriptor().getDependencies()).isEmpty();
+  }
+
+  @Test
+  void aGroupKeepsItsBytes() {
+    LogGroupSettings settings =
+        LogGroupSettings.newBuilder()
+            .addSubjects("a.>")
+            .setUnordered(false)
+            .setMaxBatchSize(3)
+            .setLeaseMillis(4)
+            .setMaxAttempts(5)
+            .setRetryMinMillis(6)
+            .setRetryMaxMillis(7)
+            .setStopOnDeadLetter(true)
+            .setFairnessDepth(9)
+            .setPaused(false)
+            .build();
+
+    assertBytes(
+        new Group("g", settings, 1, 2, 3, 4, 5, 6).toProto().toByteArray(),
+        "0a016712170a03612e3e1000180320042805300638074001480950001901"
+            + "00000000000000210200000000000000290300000000000000300438054006");
+  }
+
+  @Test
+  void aDeadLetterKeepsItsBytes() {
+    LogDeadLetter letter =
+        LogDeadLetter.newBuilder()
+            .setSubject("a")
+            .setId(2)
+            .setAttempts(3)
+            .setReason("r")
+            .setWorker("w")
+            .setPublishedAtMillis(6)
+            .setDeadLetteredAtMillis(7)
+            .setBody(BODY)
+            .putHeaders("k", "v")
+            .build();
+
+    assertBytes(letter.toByteArray(), "0a0161100218032201722a0177300638074201624a060a016b120176");
+  }
+
+  /** A message is stored as subscribers receive it, so that a read encodes nothing. */
+  @Test
+  void aMessageKeepsItsBytes() {
+    NewMessage message = new NewMessage(new Subject("a"), BODY, 0, Map.of("k", "v"), null, 0, 6);
+
+    assertBytes(
+        MessageFrame.encode(message, 2, 4, 5, 1, 8),
+        "0a016210021a01612004280532060a016b12017638014508000000500a");
+  }
+
+  private static void assertBytes(byte[] value, String hex) {
+    assertThat(HexFormat.of().formatHex(value)).as("in format %s", Rows.FORMAT).isEqualTo(hex);
+  }
+}
