@@ -217,7 +217,7 @@ resources:
                       # Streams may run for any time.
                       - name: streams
                         match:
-                          safe_regex: {regex: /broker\.Broker/(Subscribe|SubscribeBatches|PublishStream|Consume|Take)}
+                          safe_regex: {regex: /broker\.Broker/(Subscribe|SubscribeBatches|PublishStream|Consume|Receive)}
                           headers: *grpc
                         route:
                           cluster: nodes

@@ -185,9 +185,9 @@ tests:
   - name: archive and JVM
     interval: 1m
     input_series:
-      - {series: 'broker_backlog_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '10x10'}
-      - {series: 'broker_backlog_bytes{job="raftbroker", instance="n1:1", shard="1"}', values: '20x10'}
-      - {series: 'broker_backlog_bytes{job="raftbroker", instance="n2:1", shard="0"}', values: '10x10'}
+      - {series: 'broker_archive_backlog_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '10x10'}
+      - {series: 'broker_archive_backlog_bytes{job="raftbroker", instance="n1:1", shard="1"}', values: '20x10'}
+      - {series: 'broker_archive_backlog_bytes{job="raftbroker", instance="n2:1", shard="0"}', values: '10x10'}
       - {series: 'broker_messages_archived_total{job="raftbroker", instance="n1:1"}', values: '0+60x10'}
       - {series: 'broker_archive_step_duration_seconds_bucket{job="raftbroker", instance="n1:1", le="0.1"}', values: '0+60x10'}
       - {series: 'broker_archive_step_duration_seconds_bucket{job="raftbroker", instance="n1:1", le="+Inf"}', values: '0+60x10'}
@@ -200,9 +200,9 @@ tests:
       - {series: 'jvm_gc_pause_seconds_sum{job="raftbroker", instance="n1:1", action="b", cause="c", gc="g"}', values: '0+3x10'}
       - {series: 'jvm_gc_pause_seconds_sum{job="other", instance="x:1", action="b", cause="c", gc="g"}', values: '0+30x10'}
     promql_expr_test:
-      - expr: job:broker_backlog_bytes:max
+      - expr: job:broker_archive_backlog_bytes:max
         eval_time: 10m
-        exp_samples: [{labels: 'job:broker_backlog_bytes:max{job="raftbroker"}', value: 30}]
+        exp_samples: [{labels: 'job:broker_archive_backlog_bytes:max{job="raftbroker"}', value: 30}]
       - expr: job:broker_messages_archived:rate5m
         eval_time: 10m
         exp_samples: [{labels: 'job:broker_messages_archived:rate5m{job="raftbroker"}', value: 1}]
@@ -820,28 +820,28 @@ tests:
     alert_rule_test:
       - {alertname: RaftBrokerDiskAlmostFull, eval_time: 15m, exp_alerts: []}
 
-  - name: "RaftBrokerBacklogGrows: 2 GiB on each replica, and more each minute"
+  - name: "RaftBrokerArchiveBacklogGrows: 2 GiB on each replica, and more each minute"
     interval: 1m
     input_series:
-      - {series: 'broker_backlog_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '2147483648+1048576x60'}
-      - {series: 'broker_backlog_bytes{job="raftbroker", instance="n2:1", shard="0"}', values: '2147483648+1048576x60'}
+      - {series: 'broker_archive_backlog_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '2147483648+1048576x60'}
+      - {series: 'broker_archive_backlog_bytes{job="raftbroker", instance="n2:1", shard="0"}', values: '2147483648+1048576x60'}
     alert_rule_test:
-      - {alertname: RaftBrokerBacklogGrows, eval_time: 15m, exp_alerts: []}
-      - alertname: RaftBrokerBacklogGrows
+      - {alertname: RaftBrokerArchiveBacklogGrows, eval_time: 15m, exp_alerts: []}
+      - alertname: RaftBrokerArchiveBacklogGrows
         eval_time: 32m
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker}
             exp_annotations:
-              summary: The backlog of raftbroker grows
+              summary: The archive backlog of raftbroker grows
               description: 2.031GiB on a node are not archived yet. Above archive.maxBacklogBytes, publishes are refused.
-              runbook: "docs/operations.md#the-backlog-grows"
-  - name: "RaftBrokerBacklogGrows: draining; small and growing"
+              runbook: "docs/operations.md#the-archive-backlog-grows"
+  - name: "RaftBrokerArchiveBacklogGrows: draining; small and growing"
     interval: 1m
     input_series:
-      - {series: 'broker_backlog_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '4294967296-1048576x60'}
-      - {series: 'broker_backlog_bytes{job="raftbroker-2", instance="n1:1", shard="0"}', values: '0+1024x60'}
+      - {series: 'broker_archive_backlog_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '4294967296-1048576x60'}
+      - {series: 'broker_archive_backlog_bytes{job="raftbroker-2", instance="n1:1", shard="0"}', values: '0+1024x60'}
     alert_rule_test:
-      - {alertname: RaftBrokerBacklogGrows, eval_time: 50m, exp_alerts: []}
+      - {alertname: RaftBrokerArchiveBacklogGrows, eval_time: 50m, exp_alerts: []}
 
   - name: "RaftBrokerArchiveFails: for twenty minutes"
     interval: 1m
@@ -856,7 +856,7 @@ tests:
             exp_annotations:
               summary: "Node n1:1 cannot archive"
               description: 10 steps of its archivers failed within ten minutes; /readyz shows the reason.
-              runbook: "docs/operations.md#the-backlog-grows"
+              runbook: "docs/operations.md#the-archive-backlog-grows"
   - name: "RaftBrokerArchiveFails: once, while a database was restarted"
     interval: 1m
     input_series:
@@ -909,7 +909,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
-              summary: "Group billing of raftbroker has parked messages"
+              summary: "Group billing of raftbroker has dead letters"
               description: "Dead letters that wait to be resent or dropped: 1."
               runbook: "docs/operations.md#a-group-has-dead-letters"
       - alertname: RaftBrokerGroupHasDeadLetters
@@ -917,7 +917,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
-              summary: "Group billing of raftbroker has parked messages"
+              summary: "Group billing of raftbroker has dead letters"
               description: "Dead letters that wait to be resent or dropped: 1."
               runbook: "docs/operations.md#a-group-has-dead-letters"
       - alertname: RaftBrokerGroupHasDeadLetters
@@ -925,7 +925,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftbroker, group: billing}
             exp_annotations:
-              summary: "Group billing of raftbroker has parked messages"
+              summary: "Group billing of raftbroker has dead letters"
               description: "Dead letters that wait to be resent or dropped: 1."
               runbook: "docs/operations.md#a-group-has-dead-letters"
       - {alertname: RaftBrokerGroupHasDeadLetters, eval_time: 20m, exp_alerts: []}

@@ -83,9 +83,9 @@ groups:
       - record: job:broker_subscription_lag_messages:sum
         expr: sum by (job) (broker_subscription_lag_messages)
 
-      # Archive. Each replica holds the whole backlog of its shard. archive.maxBacklogBytes limits the sum on each node.
-      - record: job:broker_backlog_bytes:max
-        expr: max by (job) (sum by (job, instance) (broker_backlog_bytes))
+      # Archive. Each replica holds the whole archive backlog of its shard. archive.maxBacklogBytes limits the sum on each node.
+      - record: job:broker_archive_backlog_bytes:max
+        expr: max by (job) (sum by (job, instance) (broker_archive_backlog_bytes))
       - record: job:broker_messages_archived:rate5m
         expr: sum by (job) (rate(broker_messages_archived_total[5m]))
       - record: job:broker_archive_step_duration_seconds:p99_5m
@@ -274,7 +274,7 @@ groups:
         expr: >-
           sum by (job, reason) (
             job_code_reason:broker_errors:rate5m{
-              reason=~"NO_QUORUM|REPLICA_UNAVAILABLE|DISK_FULL|ARCHIVE_BACKLOG_FULL|ARCHIVE_UNAVAILABLE|ARCHIVE_NOT_OPEN"}
+              reason=~"NO_QUORUM|TIMED_OUT|REPLICA_UNAVAILABLE|DISK_FULL|ARCHIVE_BACKLOG_FULL|ARCHIVE_UNAVAILABLE|ARCHIVE_NOT_OPEN"}
           ) > 0.1
         for: 5m
         labels:
@@ -344,7 +344,7 @@ groups:
   - name: raftbroker-groups
     rules:
       # The age, not the rate of settled messages: one subject may be stuck while all others flow. With the default settings, a message
-      # that always fails is parked after about 9 minutes.
+      # that always fails becomes a dead letter after about 9 minutes.
       - alert: RaftBrokerGroupStandsStill
         expr: >-
           (max by (job, group) (max_over_time(broker_group_oldest_age_seconds[3m])) > 15 * 60)
@@ -363,7 +363,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Group {{ $labels.group }} of {{ $labels.job }} has parked messages
+          summary: Group {{ $labels.group }} of {{ $labels.job }} has dead letters
           description: "Dead letters that wait to be resent or dropped: {{ $value | humanize }}."
           runbook: docs/operations.md#a-group-has-dead-letters
 
@@ -390,16 +390,16 @@ groups:
           description: "{{ $value | humanizePercentage }} are free above the reserve. At the reserve, publishes are refused."
           runbook: docs/operations.md#the-disk-is-full
       # An eighth of the default of archive.maxBacklogBytes.
-      - alert: RaftBrokerBacklogGrows
-        expr: (job:broker_backlog_bytes:max > 1024 * 1024 * 1024) and (deriv(job:broker_backlog_bytes:max[30m]) > 0)
+      - alert: RaftBrokerArchiveBacklogGrows
+        expr: (job:broker_archive_backlog_bytes:max > 1024 * 1024 * 1024) and (deriv(job:broker_archive_backlog_bytes:max[30m]) > 0)
         for: 15m
         labels:
           severity: ticket
         annotations:
-          summary: The backlog of {{ $labels.job }} grows
+          summary: The archive backlog of {{ $labels.job }} grows
           description: >-
             {{ $value | humanize1024 }}B on a node are not archived yet. Above archive.maxBacklogBytes, publishes are refused.
-          runbook: docs/operations.md#the-backlog-grows
+          runbook: docs/operations.md#the-archive-backlog-grows
       - alert: RaftBrokerArchiveFails
         expr: sum by (job, instance) (increase(broker_archive_failures_total[10m])) > 0
         for: 10m
@@ -408,7 +408,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} cannot archive
           description: "{{ $value | humanize }} steps of its archivers failed within ten minutes; /readyz shows the reason."
-          runbook: docs/operations.md#the-backlog-grows
+          runbook: docs/operations.md#the-archive-backlog-grows
 
   - name: raftbroker-jvm
     rules:

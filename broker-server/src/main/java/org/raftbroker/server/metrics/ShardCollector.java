@@ -49,11 +49,11 @@ record ShardCollector(Shards shards) implements MultiCollector {
           new Metric(
               "broker_store_subjects", "Subjects in the shard's store", ReplicaStatus::subjects),
           new Metric(
-              "broker_backlog_messages",
+              "broker_archive_backlog_messages",
               "Messages of the shard that are to be archived; 0 without an archive",
               status -> status.archive().backlogMessages()),
           new Metric(
-              "broker_backlog_bytes",
+              "broker_archive_backlog_bytes",
               "Encoded bytes of those messages; archive.maxBacklogBytes bounds them",
               status -> status.archive().backlogBytes()),
           new Metric(

@@ -20,7 +20,7 @@ export class Groups {
       {name: "Backlog", number: true, cell: backlogOf},
       {name: "Oldest due for", number: true, cell: oldestAgeOf},
       {name: "In flight", number: true, cell: (row) => count(row.inFlight)},
-      {name: "Dead letters", number: true, cell: (row) => ({text: count(row.parked), kind: row.parked === "0" ? null : "pill bad"})},
+      {name: "Dead letters", number: true, cell: (row) => ({text: count(row.deadLetters), kind: row.deadLetters === "0" ? null : "pill bad"})},
       {name: "Workers", number: true, cell: (row) => count(row.workers)},
       {name: "Subjects", cell: (row) => ({text: row.settings.subjects.join(", "), kind: "code"})},
     ], (row) => row.name, "No groups. Create one with brokerctl groups create."));

@@ -9,7 +9,7 @@ import {answersOf, consoleOf, silenceOf, stateOf} from "./members.js";
 export class Overview {
   constructor() {
     this.tiles = new Map();
-    const tiles = el("dl", {class: "tiles"}, ["Nodes", "Shards", "Published", "Publish p99", "Subscriptions", "Backlog"].map((name) => this.tile(name)));
+    const tiles = el("dl", {class: "tiles"}, ["Nodes", "Shards", "Published", "Publish p99", "Subscriptions", "Archive backlog"].map((name) => this.tile(name)));
     this.charts = [
       new Chart("Messages per second", [
         {name: "published", of: (point) => point.published},
@@ -42,7 +42,7 @@ export class Overview {
       {name: "This node", cell: (row) => here(row)},
       {name: "Subjects", number: true, cell: (row) => (row.newest ? count(row.newest.subjects) : "–")},
       {name: "Size", number: true, cell: (row) => (row.newest ? bytes(row.newest.storeBytes) : "–")},
-      {name: "To archive", number: true, cell: (row) => (row.newest ? backlog(row.newest) : "–")},
+      {name: "To archive", number: true, cell: (row) => (row.newest ? archiveBacklog(row.newest) : "–")},
     ], (row) => row.shard, "This node does not know any shards yet.");
     this.events = el("ol", {class: "events"});
     this.silence = el("p", {class: "problem", role: "status", hidden: true});
@@ -84,8 +84,8 @@ export class Overview {
     const expected = node.members.filter((member) => member.state !== "LEFT").length;
     const led = shards.filter((shard) => shard.leader).length;
     const unknown = shards.length - led;
-    const messages = sum(shards, (shard) => shard.newest?.backlogMessages ?? 0);
-    const size = sum(shards, (shard) => shard.newest?.backlogBytes ?? 0);
+    const messages = sum(shards, (shard) => shard.newest?.archiveBacklogMessages ?? 0);
+    const size = sum(shards, (shard) => shard.newest?.archiveBacklogBytes ?? 0);
     const silence = silenceOf(overview.nodes);
     setText(this.silence, silence);
     show(this.silence, silence !== "");
@@ -94,7 +94,7 @@ export class Overview {
     this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s refused` : "in the whole cluster", now.errors ? "warn" : "");
     this.set("Publish p99", now.p99 === undefined ? "–" : latency(now.p99), now.p99 === undefined ? "no publishes now" : `p50 ${latency(now.p50)}`);
     this.set("Subscriptions", count(sum(nodes, (each) => each.subscriptions)), now.delivered === undefined ? "" : `${brief(now.delivered)}/s delivered`);
-    this.set("Backlog", bytes(size), messages ? `${plural(messages, "message")} to archive` : "nothing to archive");
+    this.set("Archive backlog", bytes(size), messages ? `${plural(messages, "message")} to archive` : "nothing to archive");
     this.nodes.update(node.members.map((member) => ({
       member,
       answer: overview.nodes[member.id],
@@ -156,7 +156,7 @@ function here(row) {
   return row.moving ? [{text: role}, {text: "moving", kind: "pill warn"}] : role;
 }
 
-function backlog(replica) {
-  const messages = Number(replica.backlogMessages);
-  return messages ? `${plural(messages, "message")} (${bytes(replica.backlogBytes)})` : "nothing";
+function archiveBacklog(replica) {
+  const messages = Number(replica.archiveBacklogMessages);
+  return messages ? `${plural(messages, "message")} (${bytes(replica.archiveBacklogBytes)})` : "nothing";
 }

@@ -188,10 +188,10 @@ class BrokerMetricsTest {
                         "damaged",
                         ArchiveState.NONE)))));
 
-    assertThat(lines("broker_backlog_messages{"))
+    assertThat(lines("broker_archive_backlog_messages{"))
         .containsExactly(
-            "broker_backlog_messages{shard=\"0\"} 12.0",
-            "broker_backlog_messages{shard=\"1\"} 0.0");
+            "broker_archive_backlog_messages{shard=\"0\"} 12.0",
+            "broker_archive_backlog_messages{shard=\"1\"} 0.0");
     assertThat(lines("broker_archived_index{"))
         .containsExactly(
             "broker_archived_index{shard=\"0\"} 90.0", "broker_archived_index{shard=\"1\"} -1.0");

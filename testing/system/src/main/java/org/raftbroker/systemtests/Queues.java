@@ -135,19 +135,19 @@ public final class Queues implements Callable<Integer> {
         report(
             List.of(
                 new Figure(
-                    "8 workers, 1,000 subjects, run 1",
+                    "8 workers, 1,000 subjects, batch size 1",
                     "/s",
                     40_000,
                     true,
                     () -> rate("many.>", 1, MESSAGES)),
                 new Figure(
-                    "8 workers, 1,000 subjects, run 10",
+                    "8 workers, 1,000 subjects, batch size 10",
                     "/s",
                     40_000,
                     true,
                     () -> rate("many.>", 10, MESSAGES)),
                 new Figure(
-                    "one subject, run 100",
+                    "one subject, batch size 100",
                     "/s",
                     5_000,
                     true,
@@ -266,7 +266,7 @@ public final class Queues implements Callable<Integer> {
   }
 
   /** Returns messages a second, from the creation of the group to the last confirmed settlement. */
-  private double rate(String subjects, int run, int messages) throws Exception {
+  private double rate(String subjects, int batchSize, int messages) throws Exception {
     CountDownLatch unsettled = new CountDownLatch(messages);
     WorkerListener counter =
         new WorkerListener() {
@@ -280,7 +280,7 @@ public final class Queues implements Callable<Integer> {
         };
     long beginNanos = System.nanoTime();
     return with(
-        GroupSettings.newBuilder().addSubjects(subjects).setMaxBatchSize(run),
+        GroupSettings.newBuilder().addSubjects(subjects).setMaxBatchSize(batchSize),
         SUBJECTS / WORKERS,
         counter,
         delivery -> {},

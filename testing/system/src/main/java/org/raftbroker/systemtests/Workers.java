@@ -304,11 +304,11 @@ public final class Workers implements Callable<Integer> {
     for (WorkerProcess worker : started) {
       events.addAll(worker.events());
     }
-    Set<String> parked =
+    Set<String> deadLetters =
         letters.stream()
             .map(letter -> WorkCheck.name(letter.getSubject(), letter.getId()))
             .collect(Collectors.toSet());
-    WorkCheck.Verdict verdict = WorkCheck.of(heads, parked, events);
+    WorkCheck.Verdict verdict = WorkCheck.of(heads, deadLetters, events);
     verdict
         .findings()
         .forEach(
@@ -316,16 +316,16 @@ public final class Workers implements Callable<Integer> {
                 places.stream().limit(5).forEach(place -> out.println(violation + " " + place)));
     boolean passed =
         verdict.findings().isEmpty()
-            && parked.equals(poisons)
+            && deadLetters.equals(poisons)
             && letters.stream().allMatch(letter -> letter.getAttempts() == MAX_ATTEMPTS);
     if (postgres) {
       passed &= hasEachEffectOnce(jdbcUrl, messages - poisons.size());
     }
     out.printf(
-        "acknowledged %,d, unsettled %d, parked %d of %d poisoned, out of order %d, held twice %d, settled twice %d, returned after settlement %d, redelivered from the dead %d, from the living %d: %s%n",
+        "acknowledged %,d, unsettled %d, dead letters %d of %d poisoned, out of order %d, held twice %d, settled twice %d, returned after settlement %d, redelivered from the dead %d, from the living %d: %s%n",
         messages,
         verdict.count(Violation.UNSETTLED),
-        parked.size(),
+        deadLetters.size(),
         poisons.size(),
         verdict.count(Violation.OUT_OF_ORDER),
         verdict.count(Violation.HELD_TWICE),

@@ -43,8 +43,8 @@ class BrokerctlGroupsTest {
     for (int i = 1; i <= 5; i++) {
       node.publish("ctl.jobs.a", "job" + i);
     }
-    assertThat(ctl("groups create ctl-jobs --subjects ctl.jobs.> --run 10 --lease 90s"))
-        .contains("subjects: ctl.jobs.>", "run: 10", "lease: 90s", "max attempts: 10");
+    assertThat(ctl("groups create ctl-jobs --subjects ctl.jobs.> --batch-size 10 --lease 90s"))
+        .contains("subjects: ctl.jobs.>", "batch size: 10", "lease: 90s", "max attempts: 10");
 
     assertThat(ctl("consume ctl-jobs --count 2 -q"))
         .containsExactly("ctl.jobs.a\tjob1", "ctl.jobs.a\tjob2");
@@ -63,7 +63,7 @@ class BrokerctlGroupsTest {
     assertThat(ctl("consume ctl-jobs --count 1 -q --output json"))
         .singleElement()
         .asString()
-        .contains("\"body\":\"job3\"", "\"attempt\":1");
+        .contains("\"body\":\"am9iMw==\"", "\"attempt\":1");
 
     Process stopped = start("consume ctl-jobs");
     try (BufferedReader lines = stopped.inputReader(UTF_8)) {
@@ -117,8 +117,10 @@ class BrokerctlGroupsTest {
     String first = ctl("subscribe ctl.events.* --from earliest --count 1 -q --output json").get(0);
     node.publish("ctl.events.b", "second");
 
-    assertThat(first).contains("\"body\":\"first\"", "\"deliverAtMillis\":");
-    String position = first.replaceFirst(".*\"position\":\"([^\"]+)\".*", "$1");
+    assertThat(first)
+        .contains("\"body\":\"Zmlyc3Q=\"", "\"subject\":\"ctl.events.a\"")
+        .doesNotContain("\"deliverAtMillis\":\"0\"");
+    String position = first.replaceFirst(".*\"position\":\"([^\"]+)\".*", "position:$1");
     assertThat(ctl("subscribe ctl.events.* --count 1 -q --from " + position))
         .containsExactly("ctl.events.b\tsecond");
   }

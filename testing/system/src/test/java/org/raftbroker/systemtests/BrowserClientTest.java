@@ -134,7 +134,7 @@ class BrowserClientTest {
   }
 
   @Test
-  void worksForAGroupWithTakeAndSettle(LocalCluster cluster) {
+  void worksForAGroupWithReceiveAndSettle(LocalCluster cluster) {
     try (BrokerClient admin =
         BrokerClient.connect("127.0.0.1:" + cluster.node(1).place().grpcPort())) {
       var settings =

@@ -167,7 +167,7 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void retriesReleasesAndParks() {
+  void retriesReleasesAndDeadLetters() {
     createGroup(LONG_LEASE);
     enqueue("a", "fail", "choose", "next");
 

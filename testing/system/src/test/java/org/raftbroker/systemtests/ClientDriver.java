@@ -44,10 +44,10 @@ import org.awaitility.Awaitility;
  * </pre>
  *
  * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and obeys the body: {@code
- * fail} throws; {@code choose} releases, then retries, then parks; {@code hang} waits in the first
- * attempt until the lease is lost; {@code hold} extends the lease and waits for a message on the
- * subject that has the group's name; {@code close} closes the client in the background, and waits
- * for that message too.
+ * fail} throws; {@code choose} releases, then retries, then dead-letters; {@code hang} waits in the
+ * first attempt until the lease is lost; {@code hold} extends the lease and waits for a message on
+ * the subject that has the group's name; {@code close} closes the client in the background, and
+ * waits for that message too.
  *
  * <p>Its observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
  */

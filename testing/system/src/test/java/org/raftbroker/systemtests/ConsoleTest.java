@@ -299,7 +299,7 @@ class ConsoleTest {
           .join();
       try (Worker worker =
           client.consume("billing", delivery -> delivery.deadLetter("the customer is unknown"))) {
-        await("both are parked", () -> client.groups().deadLetters("billing").count() == 2);
+        await("both are dead letters", () -> client.groups().deadLetters("billing").count() == 2);
         worker.drain();
       }
     }

@@ -43,7 +43,7 @@ class DiskFullTest {
   @Test
   void fullDisksRefuseOnlyPublishesUntilAPurgeFreesThem() throws InterruptedException {
     LocalCluster cluster = start();
-    Taker.create(cluster.client(1), "jobs", GroupSettings.newBuilder().addSubjects("jobs.>"));
+    Receiver.create(cluster.client(1), "jobs", GroupSettings.newBuilder().addSubjects("jobs.>"));
     cluster.client(1).publish("jobs.1", "waits");
     long emptyBytes = disks.freeBytes(1);
 
@@ -55,7 +55,7 @@ class DiskFullTest {
       assertThat(refusal.hasRetryInfo()).isTrue();
       assertThat(cluster.node(n).httpStatus("/readyz")).isEqualTo(200);
     }
-    try (Taker worker = new Taker(cluster.client(2), "jobs", 1)) {
+    try (Receiver worker = new Receiver(cluster.client(2), "jobs", 1)) {
       assertThat(worker.settle(cluster.client(3), worker.next(), ACK)).isEmpty();
     }
     purge(cluster.client(2));

@@ -61,14 +61,14 @@ class GroupsTest {
 
   @Test
   void oneSlotServesAllShardsAndSettlesAtAnyNode(LocalCluster cluster) throws InterruptedException {
-    Taker.create(cluster.client(1), "slot", subjects("slot.>"));
+    Receiver.create(cluster.client(1), "slot", subjects("slot.>"));
     for (int i = 0; i < 24; i++) {
       cluster.client(1).publish("slot." + i % 12, "m");
     }
     assertThat(describe(cluster, "slot").getBacklog()).isEqualTo(24);
 
     Map<String, List<Long>> ids = new HashMap<>();
-    try (Taker worker = new Taker(cluster.client(2), "slot", 1)) {
+    try (Receiver worker = new Receiver(cluster.client(2), "slot", 1)) {
       for (int i = 0; i < 24; i++) {
         LeasedMessage next = worker.next();
         if (i == 0) {
@@ -89,7 +89,7 @@ class GroupsTest {
   void aDeadLetterOutlivesItsMessageAndIsResentOnce(LocalCluster cluster)
       throws InterruptedException {
     NodeClient node = cluster.client(3);
-    Taker.create(node, "letters", subjects("letters.>"));
+    Receiver.create(node, "letters", subjects("letters.>"));
     ByteString large = ByteString.copyFrom(new byte[4 << 20]);
     var unused =
         node.broker(BOUND)
@@ -102,7 +102,7 @@ class GroupsTest {
     DeadLetterRequest letter =
         DeadLetterRequest.newBuilder().setGroup("letters").setSubject("letters.a").setId(1).build();
 
-    try (Taker worker = new Taker(cluster.client(2), "letters", 1)) {
+    try (Receiver worker = new Receiver(cluster.client(2), "letters", 1)) {
       worker.settle(node, worker.next(), DEAD_LETTER);
       assertThat(
               admin(cluster)
@@ -157,7 +157,7 @@ class GroupsTest {
                     .build());
     node.publish("moved", "new");
 
-    try (Taker worker = new Taker(cluster.client(2), "moved", 1)) {
+    try (Receiver worker = new Receiver(cluster.client(2), "moved", 1)) {
       worker.awaitIdle(Idle.PAUSED);
       assertThat(
               admin(cluster)
@@ -185,11 +185,11 @@ class GroupsTest {
       assertThat(worker.next().getMessage().getId()).isEqualTo(1);
       assertThat(worker.settle(node, beforeSeek, ACK)).isEqualTo("LEASE_LOST");
     }
-    assertThat(Taker.create(node, "moved", subjects("moved")).getName())
+    assertThat(Receiver.create(node, "moved", subjects("moved")).getName())
         .as("with the same settings")
         .isEqualTo("moved");
     assertThat(
-            Refusal.of(() -> Taker.create(node, "moved", subjects("moved").setMaxBatchSize(2)))
+            Refusal.of(() -> Receiver.create(node, "moved", subjects("moved").setMaxBatchSize(2)))
                 .reason())
         .isEqualTo("GROUP_EXISTS");
     assertThat(admin(cluster).deleteGroup(DeleteGroupRequest.newBuilder().setName("moved").build()))
@@ -200,7 +200,7 @@ class GroupsTest {
   @Test
   void leasesAttemptsAndDelaysOutliveTheLeader(LocalCluster cluster) throws InterruptedException {
     NodeClient any = cluster.client(1);
-    Taker.create(
+    Receiver.create(
         any, "election", subjects("election.>").setLeaseMillis(300_000).setRetryMinMillis(1));
     List<String> names =
         IntStream.range(0, 20)
@@ -215,7 +215,7 @@ class GroupsTest {
             .toList();
     int leader = cluster.leaderOf(0);
     NodeClient survivor = cluster.client(1 + leader % 3);
-    try (Taker worker = new Taker(survivor, "election", 2)) {
+    try (Receiver worker = new Receiver(survivor, "election", 2)) {
       survivor.publish(names.get(0), "held");
       worker.settle(survivor, worker.next(), RETRY);
       LeasedMessage held = worker.next();
@@ -243,14 +243,14 @@ class GroupsTest {
   }
 
   /**
-   * The node of a worker that hung stated its expired run to the next leader, which gave it the
+   * The node of a worker that hung stated its expired batch to the next leader, which gave it the
    * rest of the run.
    */
   @Test
   void anExpiredRunStaysLostAtTheNextLeader(LocalCluster cluster) throws InterruptedException {
     cluster.awaitSpreadOver(3); // so that no leader changes earlier than planned
     NodeClient node = cluster.client(1);
-    Taker.create(
+    Receiver.create(
         node,
         "hung",
         subjects("hung")
@@ -264,7 +264,7 @@ class GroupsTest {
         admin(cluster)
             .describeSubject(DescribeSubjectRequest.newBuilder().setSubject("hung").build())
             .getShard();
-    try (Taker hanging = new Taker(node, "hung", 1)) {
+    try (Receiver hanging = new Receiver(node, "hung", 1)) {
       hanging.next();
       hanging.next();
       await().atMost(BOUND).until(() -> describe(cluster, "hung").getInFlight() == 0);
@@ -275,7 +275,7 @@ class GroupsTest {
                       .setName("hung")
                       .setSettings(GroupSettings.newBuilder().setLeaseMillis(300_000))
                       .build());
-      try (Taker other = new Taker(node, "hung", 1)) {
+      try (Receiver other = new Receiver(node, "hung", 1)) {
         assertThat(other.settle(node, other.next(), ACK)).isEmpty();
       }
 
@@ -369,18 +369,18 @@ class GroupsTest {
   @Test
   void mistakesAreRefusedWithTheirFix(LocalCluster cluster) {
     NodeClient node = cluster.client(1);
-    Taker.create(node, "strict", subjects("strict.>"));
-    Function<Worker.Builder, Refusal> take =
+    Receiver.create(node, "strict", subjects("strict.>"));
+    Function<Worker.Builder, Refusal> receive =
         worker -> Refusal.of(() -> node.broker(BOUND).receive(worker.build()).next());
 
     assertThat(
             List.of(
-                Refusal.of(() -> Taker.create(node, "a b", subjects("a"))),
-                Refusal.of(() -> Taker.create(node, "g", GroupSettings.newBuilder())),
-                Refusal.of(() -> Taker.create(node, "g", subjects("a").setMaxBatchSize(1_001))),
+                Refusal.of(() -> Receiver.create(node, "a b", subjects("a"))),
+                Refusal.of(() -> Receiver.create(node, "g", GroupSettings.newBuilder())),
+                Refusal.of(() -> Receiver.create(node, "g", subjects("a").setMaxBatchSize(1_001))),
                 Refusal.of(
                     () ->
-                        Taker.create(
+                        Receiver.create(
                             node, "g", subjects("a").setUnordered(true).setStopOnDeadLetter(true))),
                 Refusal.of(
                     () ->
@@ -407,9 +407,9 @@ class GroupsTest {
                 assertThat(refusal.toString())
                     .startsWith("INVALID_ARGUMENT/GROUP_INVALID")
                     .contains("; "));
-    assertThat(take.apply(Worker.newBuilder().setGroup("missing")).toString())
+    assertThat(receive.apply(Worker.newBuilder().setGroup("missing")).toString())
         .contains("GROUP_NOT_FOUND", "groups create");
-    assertThat(take.apply(Worker.newBuilder().setGroup("strict").setConcurrency(-1)).reason())
+    assertThat(receive.apply(Worker.newBuilder().setGroup("strict").setConcurrency(-1)).reason())
         .isEqualTo("WORKER_INVALID");
     assertThat(
             Refusal.of(

@@ -135,7 +135,7 @@ class JavaClientTest {
     }
   }
 
-  /** A new leader used to give every run the group's lease, however far it had been extended. */
+  /** A new leader used to give every batch the group's lease, however far it had been extended. */
   @Test
   void anExtendedLeaseOutlivesAnElection(LocalCluster cluster) throws Exception {
     cluster.client(1).publish("java.lease", "extended");

@@ -56,8 +56,8 @@ class NodeWithoutReplicaTest {
       throws InterruptedException {
     cluster.awaitSpreadOver(4); // so that no other change of leader is in progress
     NodeClient outside = cluster.client(OUTSIDE);
-    Taker.create(outside, "outside", GroupSettings.newBuilder().addSubjects("jobs.>"));
-    try (Taker worker = new Taker(outside, "outside", 1);
+    Receiver.create(outside, "outside", GroupSettings.newBuilder().addSubjects("jobs.>"));
+    try (Receiver worker = new Receiver(outside, "outside", 1);
         Inbox<MessageResponse> jobs =
             Inbox.open(
                 outside,

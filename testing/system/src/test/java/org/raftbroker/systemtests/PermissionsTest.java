@@ -116,7 +116,7 @@ class PermissionsTest {
                 Action.BROADCAST,
                 Action.CONSUME,
                 Action.ADMINISTER));
-    Taker.create(
+    Receiver.create(
         cluster.nodes.client(1),
         "payroll",
         GroupSettings.newBuilder().addSubjects("other.>").addSubjects("payroll"));
@@ -221,7 +221,7 @@ class PermissionsTest {
   @Test
   void aWorkerEndsWithItsPermission() throws Exception {
     NodeClient worker = cluster.client(cluster.key("worker", Action.CONSUME, Action.FETCH));
-    Taker.create(
+    Receiver.create(
         cluster.nodes.client(1), "worker", GroupSettings.newBuilder().addSubjects("worker.>"));
     Iterator<ConsumeResponse> frames =
         worker.broker(BOUND).receive(Worker.newBuilder().setGroup("worker").build());
@@ -355,7 +355,7 @@ class PermissionsTest {
     String key = cluster.key("acme", Action.FETCH);
     cluster.grant("sso:alice", ">", Action.MONITOR);
     publishAll(cluster.nodes.client(1), Stream.of("acme.orders", "rival.orders"));
-    Taker.create(
+    Receiver.create(
         cluster.nodes.client(1), "rival", GroupSettings.newBuilder().addSubjects("rival.>"));
     for (String path :
         List.of(

@@ -160,10 +160,10 @@ class SharedStorageTest {
     NodeClient node = cluster().client(1);
     publishAll(node, "cold.a", 1, 5);
     awaitAllArchived(cluster());
-    Taker.create(
+    Receiver.create(
         node, "archived", GroupSettings.newBuilder().addSubjects("cold.>").setMaxBatchSize(2));
 
-    try (Taker worker = new Taker(node, "archived", 1);
+    try (Receiver worker = new Receiver(node, "archived", 1);
         Inbox<MessageResponse> all =
             Inbox.open(
                 node,

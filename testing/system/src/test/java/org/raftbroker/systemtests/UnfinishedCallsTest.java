@@ -164,7 +164,7 @@ class UnfinishedCallsTest {
   @Test
   void requestsThatAreAnsweredNoLongerCount() throws Exception {
     String address = "127.0.0.1:" + cluster.node(1).place().grpcPort();
-    try (BrokerClient client = BrokerClient.builder(address).patience(Duration.ZERO).build();
+    try (BrokerClient client = BrokerClient.builder(address).retryFor(Duration.ZERO).build();
         Publisher publisher = client.publisher()) {
       for (int i = 0; i < 16; i++) {
         publisher.publish(LARGE).get(BOUND.toSeconds(), TimeUnit.SECONDS);

@@ -67,7 +67,7 @@ public final class GreedyTenant implements AutoCloseable {
     try (BrokerClient patient = BrokerClient.connect(args[0])) {
       patient.publish(args[1], ByteString.EMPTY).join(); // a new JVM may need seconds to connect
       // Without retries, the node gets exactly the ordered rate, and no turn spills into the next.
-      BrokerClient client = patient.withPatience(Duration.ZERO);
+      BrokerClient client = patient.withRetryFor(Duration.ZERO);
       for (String order = in.readLine(); order != null; order = in.readLine()) {
         String[] words = order.split(" ", -1);
         List<CompletableFuture<Boolean>> accepted = new ArrayList<>();

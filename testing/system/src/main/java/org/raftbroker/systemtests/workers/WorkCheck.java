@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 public final class WorkCheck {
   /** A broken promise. */
   public enum Violation {
-    /** An acknowledged message was neither handled successfully nor parked. */
+    /** An acknowledged message was neither handled successfully nor dead-lettered. */
     UNSETTLED,
     /** A handler began while another one had the subject. */
     HELD_TWICE,
@@ -40,21 +40,22 @@ public final class WorkCheck {
 
   private final Map<Violation, List<String>> findings = new EnumMap<>(Violation.class);
   private final Map<Integer, Long> killedNanos = new HashMap<>();
-  private final Set<String> parked;
+  private final Set<String> deadLetters;
   private long redelivered;
 
-  private WorkCheck(Set<String> parked) {
-    this.parked = parked;
+  private WorkCheck(Set<String> deadLetters) {
+    this.deadLetters = deadLetters;
   }
 
   /**
    * Checks the events of all workers.
    *
    * @param heads the highest acknowledged id of each subject
-   * @param parked the dead letters, as {@link #name} writes them
+   * @param deadLetters the dead letters, as {@link #name} writes them
    */
-  public static Verdict of(Map<String, Long> heads, Set<String> parked, List<WorkEvent> events) {
-    WorkCheck check = new WorkCheck(parked);
+  public static Verdict of(
+      Map<String, Long> heads, Set<String> deadLetters, List<WorkEvent> events) {
+    WorkCheck check = new WorkCheck(deadLetters);
     events.stream()
         .filter(event -> event.kind() == WorkEvent.Kind.KILLED)
         .forEach(event -> check.killedNanos.put(event.worker(), event.nanos()));
@@ -84,7 +85,9 @@ public final class WorkCheck {
         require(!settled.contains(event.id()), Violation.RETURNED, event);
         long lastId = last == null ? 0 : last.id();
         boolean mayMoveOn =
-            lastId == 0 || succeeded.contains(lastId) || parked.contains(name(subject, lastId));
+            lastId == 0
+                || succeeded.contains(lastId)
+                || deadLetters.contains(name(subject, lastId));
         require(
             event.id() == lastId || (event.id() == lastId + 1 && mayMoveOn),
             Violation.OUT_OF_ORDER,
@@ -99,7 +102,7 @@ public final class WorkCheck {
     }
     for (long id = 1; id <= head; id++) {
       require(
-          succeeded.contains(id) || parked.contains(name(subject, id)),
+          succeeded.contains(id) || deadLetters.contains(name(subject, id)),
           Violation.UNSETTLED,
           name(subject, id));
     }

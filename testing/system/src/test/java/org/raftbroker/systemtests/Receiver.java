@@ -21,14 +21,14 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
 /** A worker that uses only {@code Receive} and {@code Settle}, as curl would. */
-final class Taker implements AutoCloseable {
+final class Receiver implements AutoCloseable {
   private static final Duration BOUND = Duration.ofSeconds(30);
 
   private final String group;
   private final Inbox<ConsumeResponse> frames;
   private final Queue<LeasedMessage> arrived = new ArrayDeque<>();
 
-  Taker(NodeClient node, String group, int concurrency) {
+  Receiver(NodeClient node, String group, int concurrency) {
     this.group = group;
     this.frames =
         Inbox.open(
@@ -65,7 +65,7 @@ final class Taker implements AutoCloseable {
     ConsumeResponse frame;
     do {
       frame = frames.take();
-      frame.getBatchesList().forEach(run -> arrived.addAll(run.getMessagesList()));
+      frame.getBatchesList().forEach(batch -> arrived.addAll(batch.getMessagesList()));
       assertThat(deadlineNanos - System.nanoTime())
           .as("time left; the last frame is %s", frame)
           .isPositive();
