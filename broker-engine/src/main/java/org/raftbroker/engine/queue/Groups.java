@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
 
 import com.google.protobuf.ByteString;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -13,8 +14,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -24,6 +23,7 @@ import java.util.stream.Stream;
 import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
@@ -35,10 +35,12 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.proto.admin.SubjectId;
 import org.raftbroker.proto.peer.DeadLettersQuestion;
+import org.raftbroker.proto.peer.GetGroupQuestion;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
+import org.raftbroker.proto.peer.ListGroupsQuestion;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -58,7 +60,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   private static final int MAX_ATTEMPTS = 20;
   private static final int REPAIR_PAGE = 1_000;
-  private static final long REPAIR_SECONDS = 5;
+  private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
   /** Returns a group as shard 0 has it; fails with {@link Reason#GROUP_NOT_FOUND}. */
   public CompletableFuture<Group> get(String name) {
@@ -68,7 +70,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   private CompletableFuture<Optional<Group>> find(int shard, String name) {
     return leaders
-        .ask(shard, GroupQuestion.newBuilder().setGroup(name).setDescribe(false))
+        .ask(shard, getRequest(name, false))
         .thenApply(answer -> groupsIn(answer).findFirst());
   }
 
@@ -177,7 +179,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
             GroupQuestion.newBuilder()
                 .setReplace(
                     CommandCodec.toProto(new ReplaceGroup(name, revision, after.orElse(null)))))
-        .thenApply(answer -> answer.getNumber() != 0);
+        .thenApply(GroupAnswer::getApplied);
   }
 
   private static CompletableFuture<Void> again(
@@ -189,13 +191,13 @@ public record Groups(Leaders leaders, InstantSource clock) {
                 Reason.CONFLICT, "other changes of the group came first each time; retry later"));
   }
 
-  private static long newIdentity() {
-    return ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  private long newIdentity() {
+    return leaders.scheduler().random().nextLong(1, Long.MAX_VALUE);
   }
 
   /**
    * Begins to compare the copies in the shards that this node leads with the originals, until its
-   * event loops end.
+   * scheduler is closed.
    */
   public void startRepairs() {
     for (int shard = 1; shard < leaders.count(); shard++) {
@@ -206,26 +208,23 @@ public record Groups(Leaders leaders, InstantSource clock) {
   private void repairLater(int shard, String afterName) {
     var unused =
         leaders
-            .loops()
-            .get()
-            .schedule(
-                () -> {
-                  boolean leads = leaders.selfId().equals(leaders.shards().get(shard).leaderId());
-                  var unusedToo =
-                      (leads ? repair(shard, afterName) : completedFuture(""))
-                          .whenComplete(
-                              (lastName, failure) -> {
-                                if (failure != null) {
-                                  log.atDebug()
-                                      .setCause(failure)
-                                      .addKeyValue("shard", shard)
-                                      .log("cannot compare the groups with shard 0; retrying");
-                                }
-                                repairLater(shard, failure == null ? lastName : afterName);
-                              });
-                },
-                REPAIR_SECONDS,
-                TimeUnit.SECONDS);
+            .scheduler()
+            .after(REPAIR_PERIOD)
+            .thenCompose(
+                due ->
+                    leaders.selfId().equals(leaders.shards().get(shard).leaderId())
+                        ? repair(shard, afterName)
+                        : completedFuture(""))
+            .whenComplete(
+                (lastName, failure) -> {
+                  if (failure != null) {
+                    log.atDebug()
+                        .setCause(failure)
+                        .addKeyValue("shard", shard)
+                        .log("cannot compare the groups with shard 0; retrying");
+                  }
+                  repairLater(shard, failure == null ? lastName : afterName);
+                });
   }
 
   /** Repairs one page, and returns the name after which the next one begins. */
@@ -259,7 +258,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
   }
 
   private CompletableFuture<GroupAnswer> page(int shard, String afterName, int limit) {
-    return leaders.ask(shard, GroupQuestion.newBuilder().setGroup(afterName).setGroups(limit));
+    return leaders.ask(shard, listRequest(afterName, limit));
   }
 
   private static Stream<Group> groupsIn(GroupAnswer answer) {
@@ -268,7 +267,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Describes a group; with {@code count}, after counting its backlog. */
   public CompletableFuture<GroupDescription> describe(String name, boolean count) {
-    return askAll(() -> GroupQuestion.newBuilder().setGroup(name).setDescribe(count))
+    return askAll(() -> getRequest(name, count))
         .thenApply(
             answers ->
                 descriptions(answers).stream()
@@ -278,8 +277,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Describes groups by name, with their last counts. */
   public CompletableFuture<List<GroupDescription>> list(String afterName, int limit) {
-    return askAll(() -> GroupQuestion.newBuilder().setGroup(afterName).setGroups(limit))
-        .thenApply(Groups::descriptions);
+    return askAll(() -> listRequest(afterName, limit)).thenApply(Groups::descriptions);
   }
 
   private static List<GroupDescription> descriptions(List<GroupAnswer> answers) {
@@ -315,25 +313,25 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return sum.build();
   }
 
-  /** Settles valid settlements, and returns their verdicts in the same order. */
+  /** Settles valid settlements, and returns their statuses in the same order. */
   public CompletableFuture<List<SettleStatus>> settle(Group group, List<Settlement> settlements) {
     Map<Integer, List<Settlement>> byShard =
         settlements.stream().collect(Collectors.groupingBy(this::shardOf));
-    Map<Integer, CompletableFuture<Iterator<SettleStatus>>> verdicts = new HashMap<>();
+    Map<Integer, CompletableFuture<Iterator<SettleStatus>>> statuses = new HashMap<>();
     byShard.forEach(
         (shard, own) ->
-            verdicts.put(
+            statuses.put(
                 shard,
                 leaders
                     .ask(
                         shard,
                         about(group).setSettle(SettleRequest.newBuilder().addAllSettlements(own)))
                     .thenApply(answer -> answer.getSettleStatusesList().iterator())));
-    return CompletableFuture.allOf(verdicts.values().toArray(CompletableFuture[]::new))
+    return CompletableFuture.allOf(statuses.values().toArray(CompletableFuture[]::new))
         .thenApply(
             done ->
                 settlements.stream()
-                    .map(one -> Objects.requireNonNull(verdicts.get(shardOf(one))).join().next())
+                    .map(one -> Objects.requireNonNull(statuses.get(shardOf(one))).join().next())
                     .toList());
   }
 
@@ -341,16 +339,13 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return leaders.shardOf(settlement.getLease().getSubject());
   }
 
-  /**
-   * Applies a step of an administrator to one of the group's subjects, and returns what the log
-   * returns.
-   */
-  public CompletableFuture<Long> apply(Group group, Step step) {
+  /** Applies a step of an administrator to one of the group's subjects. */
+  public CompletableFuture<StepResult> apply(Group group, Step step) {
     return leaders
         .ask(
             leaders.shardOf(step.subject().name()),
             about(group).setStep(CommandCodec.toProto(step)))
-        .thenApply(GroupAnswer::getNumber);
+        .thenApply(answer -> new StepResult(answer.getApplied(), answer.getResentId()));
   }
 
   /** Returns dead letters without their content, by the UTF-8 bytes of their subjects and by id. */
@@ -381,6 +376,17 @@ public record Groups(Leaders leaders, InstantSource clock) {
             about(group).setDeadLetter(SubjectId.newBuilder().setSubject(subject.name()).setId(id)))
         .thenApply(
             answer -> answer.getDeadLettersList().stream().findFirst().map(GroupFormat::toApi));
+  }
+
+  private static GroupQuestion.Builder getRequest(String name, boolean count) {
+    return GroupQuestion.newBuilder()
+        .setGroup(name)
+        .setGet(GetGroupQuestion.newBuilder().setCount(count));
+  }
+
+  private static GroupQuestion.Builder listRequest(String afterName, int limit) {
+    return GroupQuestion.newBuilder()
+        .setList(ListGroupsQuestion.newBuilder().setAfterName(afterName).setLimit(limit));
   }
 
   private static GroupQuestion.Builder about(Group group) {

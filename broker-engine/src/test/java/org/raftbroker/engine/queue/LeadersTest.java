@@ -7,8 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.io.TempDir;
@@ -44,15 +42,12 @@ class LeadersTest {
   }
 
   private GroupAnswer askLeaderThatRefusesOnce(Reason reason) {
-    ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     try (LeaderOfOne n1 = new LeaderOfOne(directory, 1 << 20);
-        Dispatchers own = new Dispatchers(List.of(n1.shard), n1)) {
+        Dispatchers own = new Dispatchers(List.of(n1.shard), n1, n1.timer, 1 << 20)) {
       Shards shards = new Shards(List.of(n1.shard));
-      return new Leaders("n2", shards, own, new RefusesOnce(reason), () -> timer)
+      return new Leaders("n2", shards, own, new RefusesOnce(reason), n1.timer)
           .ask(0, GroupQuestion.newBuilder())
           .join();
-    } finally {
-      timer.shutdownNow();
     }
   }
 

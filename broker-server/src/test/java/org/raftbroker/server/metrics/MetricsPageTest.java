@@ -20,6 +20,7 @@ import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.group.Group;
 import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.proto.peer.GetGroupQuestion;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
@@ -45,12 +46,17 @@ class MetricsPageTest {
     String page = Files.readString(Path.of("../docs/operations.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
         LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
-        Dispatchers dispatchers = new Dispatchers(List.of(leader.shard), leader)) {
+        Dispatchers dispatchers =
+            new Dispatchers(List.of(leader.shard), leader, leader.timer, 1 << 20)) {
       Group group = new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
       leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
       dispatchers
           .get(0)
-          .ask(GroupQuestion.newBuilder().setGroup("g").setDescribe(true).build())
+          .ask(
+              GroupQuestion.newBuilder()
+                  .setGroup("g")
+                  .setGet(GetGroupQuestion.newBuilder().setCount(true))
+                  .build())
           .join();
       metrics.watch(dispatchers);
       metrics.watchPatterns(() -> 0);

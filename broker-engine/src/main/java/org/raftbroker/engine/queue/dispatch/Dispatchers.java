@@ -2,38 +2,32 @@ package org.raftbroker.engine.queue.dispatch;
 
 import java.time.InstantSource;
 import java.util.List;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadPoolExecutor;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.time.Scheduler;
 
 /** This node's dispatchers, one for each shard. Any thread; nothing blocks. */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
-  /** Heap for a lane or a lease, with a subject of usual length. */
-  static final int LANE_BYTES = 512;
-
   /** Two, so that a long count does not delay all others. */
-  private final ScheduledExecutorService census =
-      new ScheduledThreadPoolExecutor(
-          2, task -> new Thread(task, "census"), new ThreadPoolExecutor.DiscardPolicy());
+  private final Scheduler counting;
 
   private final List<Dispatcher> byShard;
 
-  /** Starts nothing yet. The clock is the time of the cluster. */
-  public Dispatchers(List<ReplicatedShard> shards, InstantSource clock) {
-    // An eighth of the heap for the node.
-    int maxLanes =
-        (int)
-            Math.min(
-                Integer.MAX_VALUE / 2,
-                Runtime.getRuntime().maxMemory() / 8 / LANE_BYTES / Math.max(1, shards.size()));
+  /**
+   * Starts nothing yet.
+   *
+   * @param clock the time of the cluster
+   * @param heapBytes about how much the subjects and leases of all groups take together
+   */
+  public Dispatchers(
+      List<ReplicatedShard> shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
+    counting = scheduler.fork("backlog-count", 2);
     byShard =
         shards.stream()
-            .map(shard -> new Dispatcher(shard, clock, System::nanoTime, maxLanes, census))
+            .map(shard -> new Dispatcher(shard, clock, counting, heapBytes / shards.size()))
             .toList();
   }
 
@@ -64,12 +58,12 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
 
   @Override
   public void onReplicaChanged(int shard) {
-    // Each tick checks whether this node leads.
+    // Each dispatcher checks regularly whether this node leads.
   }
 
   @Override
   public void close() {
     byShard.forEach(Dispatcher::close);
-    census.shutdownNow();
+    counting.close();
   }
 }

@@ -23,9 +23,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -55,6 +53,7 @@ import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
+import org.raftbroker.proto.peer.GetGroupQuestion;
 import org.raftbroker.proto.peer.GroupAnswer;
 import org.raftbroker.proto.peer.GroupQuestion;
 import org.raftbroker.proto.peer.GroupState;
@@ -62,9 +61,12 @@ import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.time.ClockedScheduler;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 
 /**
- * One dispatcher with a real store, and workers that speak its frames. It has room for 64 lanes.
+ * One dispatcher with a real store, and workers that speak its frames. It has room for 64 subjects.
  */
 final class DispatcherTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
@@ -72,7 +74,7 @@ final class DispatcherTest {
 
   private final LeaderOfOne leader;
   private final Dispatcher dispatcher;
-  private final ScheduledExecutorService census = Executors.newSingleThreadScheduledExecutor();
+  private final Scheduler counting = SystemScheduler.create("counting", 1);
   private final AtomicLong skippedNanos = new AtomicLong();
   private final AtomicLong frozenNanos = new AtomicLong();
   private long sessions;
@@ -83,11 +85,12 @@ final class DispatcherTest {
         new Dispatcher(
             leader.shard,
             leader,
-            () ->
-                (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
-                    + skippedNanos.get(),
-            256,
-            census);
+            new ClockedScheduler(
+                counting,
+                () ->
+                    (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
+                        + skippedNanos.get()),
+            256 * MemoryLimits.SUBJECT_BYTES);
     leader.listen(messages -> dispatcher.onApplied());
     dispatcher.start();
   }
@@ -95,7 +98,7 @@ final class DispatcherTest {
   @AfterEach
   void close() {
     dispatcher.close();
-    census.shutdownNow();
+    counting.close();
     leader.close();
   }
 
@@ -248,13 +251,30 @@ final class DispatcherTest {
     assertThat(names(idle.next()))
         .as("what no worker can hold does not wait")
         .containsExactly("new#1");
-    skippedNanos.addAndGet(Reign.GRACE_NANOS);
+    skippedNanos.addAndGet(LeaderTerm.GRACE_NANOS);
     assertThat(idle.next())
         .extracting(Lease::getSubject, Lease::getAttempt)
         .containsExactly("orphan", 1);
     assertThat(returned.settle(kept.get(0), ACK)).as("a repeat").isEqualTo(SettleStatus.LEASE_LOST);
     assertThat(returned.settle(kept.get(1), ACK)).isEqualTo(SettleStatus.SETTLED);
     assertThat(idle.runs).isEmpty();
+  }
+
+  /**
+   * A new leader skipped the purged message before its worker was back, and leased the next one.
+   */
+  @Test
+  void aNewLeaderKeepsTheLeaseOfAPurgedMessage() {
+    create(settings());
+    leader.publish(Stream.of("a", "a"));
+    Lease purged = new TestWorker(1).next();
+    leader.shard.purge(new Subject("a"), 1).join();
+
+    leader.elect();
+    TestWorker other = new TestWorker(1);
+    other.awaitIdle(Idle.NEW_LEADER);
+
+    assertThat(other.settle(purged, ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
   @Test
@@ -264,7 +284,7 @@ final class DispatcherTest {
     worker.awaitIdle(Idle.NOTHING_NEW);
 
     leader.loseMajority();
-    skippedNanos.addAndGet(Reign.GRACE_NANOS - 1);
+    skippedNanos.addAndGet(LeaderTerm.GRACE_NANOS - 1);
     worker.awaitIdle(Idle.NO_QUORUM);
     leader.publish(Stream.of("a"));
 
@@ -550,7 +570,9 @@ final class DispatcherTest {
     worker.finish(25);
 
     long ticks =
-        1 + Duration.ofNanos(System.nanoTime() - beginNanos).toMillis() / Dispatcher.TICK_MILLIS;
+        1
+            + Duration.ofNanos(System.nanoTime() - beginNanos).toMillis()
+                / SubjectScheduler.TICK.toMillis();
     assertThat(leader.shard.reader().journalEnd().logIndex() - indexBefore)
         .isBetween(1L, ticks + 1);
   }
@@ -564,7 +586,7 @@ final class DispatcherTest {
     assertThat(describe().getCount().getStoppedSubjects()).isEqualTo(1);
     worker.awaitIdle(Idle.SUBJECTS_STOPPED);
 
-    assertThat(step(Step.Kind.DROP, 1).getNumber()).isEqualTo(1);
+    assertThat(step(Step.Kind.DROP, 1).getApplied()).isTrue();
     Lease second = worker.next();
     assertThat(step(Step.Kind.SEEK, 4).getRefusal().getReason()).isEqualTo("ID_INVALID");
     step(Step.Kind.SEEK, 1);
@@ -610,8 +632,8 @@ final class DispatcherTest {
             ask(question ->
                     question.setReplace(
                         CommandCodec.toProto(new ReplaceGroup("g", revision, group))))
-                .getNumber())
-        .isEqualTo(1);
+                .getApplied())
+        .isTrue();
   }
 
   /** Describes the group after the steps so far, even if a count is slow. */
@@ -621,7 +643,9 @@ final class DispatcherTest {
         .pollDelay(Duration.ZERO)
         .atMost(BOUND)
         .until(
-            () -> ask(question -> question.setDescribe(true)).getGroups(0),
+            () ->
+                ask(question -> question.setGet(GetGroupQuestion.newBuilder().setCount(true)))
+                    .getGroups(0),
             state -> state.getCount().getCountedAtMillis() >= askedMillis);
   }
 
