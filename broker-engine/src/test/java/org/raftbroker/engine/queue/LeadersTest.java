@@ -30,7 +30,7 @@ class LeadersTest {
   @ParameterizedTest
   @EnumSource(names = {"NO_QUORUM", "TIMED_OUT", "REPLICA_UNAVAILABLE"})
   void asksAgainAfterAnOutage(Reason reason) {
-    assertThat(askLeaderThatRefusesOnce(reason).getNumber()).isOne();
+    assertThat(askLeaderThatRefusesOnce(reason).hasRefusal()).isFalse();
   }
 
   @ParameterizedTest
@@ -64,7 +64,7 @@ class LeadersTest {
       GroupAnswer.Builder answer = GroupAnswer.newBuilder();
       return completedFuture(
           hasRefused.getAndSet(true)
-              ? answer.setNumber(1).build()
+              ? answer.build()
               : answer.setRefusal(new BrokerException(reason, "refused").toProto()).build());
     }
 
