@@ -58,10 +58,6 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
-      <artifactId>raftbroker-proto</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
@@ -92,6 +88,11 @@
       <groupId>org.raftbroker</groupId>
       <artifactId>broker-model</artifactId>
       <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-proto</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
