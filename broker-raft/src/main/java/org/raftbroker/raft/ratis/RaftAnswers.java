@@ -32,7 +32,6 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.impl.EarlyCommit;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
@@ -125,11 +124,7 @@ final class RaftAnswers implements RpcServer.Answers {
     }
     RaftServer.Division division = server.getDivision(group);
     synchronized (lock(division)) {
-      CompletableFuture<AppendEntriesReplyProto> reply = server.appendEntriesAsync(request);
-      if (!reply.isDone()) {
-        EarlyCommit.before(request, division);
-      }
-      return written(division, reply);
+      return written(division, server.appendEntriesAsync(request));
     }
   }
 
