@@ -70,6 +70,7 @@
     <postgresql.version>42.7.14</postgresql.version>
     <prometheus.version>1.7.0</prometheus.version>
     <protobuf.version>4.36.2</protobuf.version>
+    <!-- We override its internals: read docs/ratis.md before you change it. -->
     <ratis.version>3.3.0</ratis.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <slf4j.version>2.0.20</slf4j.version>

@@ -1,0 +1,31 @@
+package org.raftbroker.raft.ratis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Properties;
+import org.apache.ratis.server.RaftServer;
+import org.junit.jupiter.api.Test;
+
+/** Stops an upgrade of Ratis until our overrides of its internals were reviewed. */
+class RatisVersionTest {
+  private static final String POM = "/META-INF/maven/org.apache.ratis/ratis-server/pom.properties";
+
+  @Test
+  void ratisHasTheVersionForWhichOurOverridesWereReviewed() throws IOException {
+    Properties pom = new Properties();
+    try (InputStream in = RaftServer.class.getResourceAsStream(POM)) {
+      pom.load(in);
+    }
+    String version = pom.getProperty("version");
+
+    assertThat(Files.readString(Path.of("../docs/ratis.md")))
+        .withFailMessage(
+            "Ratis is now %s, and we override its internals; follow \"To upgrade\" in docs/ratis.md",
+            version)
+        .contains("**" + version + "**");
+  }
+}
