@@ -48,14 +48,6 @@
           <sourceDirectories>
             <sourceDirectory>src/main/proto</sourceDirectory>
           </sourceDirectories>
-          <binaryMavenPlugins>
-            <binaryMavenPlugin>
-              <groupId>io.grpc</groupId>
-              <artifactId>protoc-gen-grpc-java</artifactId>
-              <version>${grpc.codegen.version}</version>
-              <options>@generated=omit</options>
-            </binaryMavenPlugin>
-          </binaryMavenPlugins>
         </configuration>
         <executions>
           <execution>
@@ -63,6 +55,26 @@
               <goal>generate</goal>
             </goals>
             <configuration>
+              <binaryMavenPlugins>
+                <binaryMavenPlugin>
+                  <groupId>io.grpc</groupId>
+                  <artifactId>protoc-gen-grpc-java</artifactId>
+                  <version>${grpc.codegen.version}</version>
+                  <options>@generated=omit</options>
+                </binaryMavenPlugin>
+              </binaryMavenPlugins>
+            </configuration>
+          </execution>
+          <execution>
+            <!-- Separate, because the plugin writes a descriptor in every build, and would then also rewrite the Java sources. -->
+            <id>descriptor</id>
+            <goals>
+              <goal>generate</goal>
+            </goals>
+            <configuration>
+              <javaEnabled>false</javaEnabled>
+              <incrementalCompilation>false</incrementalCompilation>
+              <registerAsCompilationRoot>false</registerAsCompilationRoot>
               <!-- Envoy needs this compiled contract to translate JSON (deploy/envoy). -->
               <outputDescriptorFile>${project.build.directory}/raftbroker.protoset</outputDescriptorFile>
               <outputDescriptorIncludeImports>true</outputDescriptorIncludeImports>
