@@ -17,6 +17,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Checks that each rule of {@link ArchitectureTest} can fail: compiles a class that breaks the
  * rule, and expects the rule to refuse it.
  */
+@Tag("integration")
 final class ArchitectureRulesTest {
   /** The bodies of wrong classes for each rule, with their packages. */
   private static final Map<String, List<Wrong>> WRONG_BY_RULE = new TreeMap<>();

@@ -21,6 +21,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,6 +32,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import picocli.CommandLine;
 
+@Tag("integration")
 class BrokerctlTest {
   private MemoryStore store;
   private MemoryBroker broker;

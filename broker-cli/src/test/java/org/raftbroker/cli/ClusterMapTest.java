@@ -8,9 +8,11 @@ import com.google.gson.JsonParser;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** How {@code brokerctl cluster} shows wanted placements and moving replicas. */
+@Tag("integration")
 class ClusterMapTest {
   private ClusterNodes nodes;
 

@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.admin.ClusterMember.State;
 
 /** The commands that change the placement of replicas. */
+@Tag("integration")
 class ClusterMoveTest {
   private ClusterNodes nodes;
 

@@ -13,11 +13,13 @@ import java.util.Arrays;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.proto.PublishRequest;
 
 /** Uses a server that requires TLS and client certificates, like a proxy in front of nodes. */
+@Tag("integration")
 class TlsTest {
   private @TempDir Path dir;
   private MemoryStore store;

@@ -8,10 +8,12 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
 
+@Tag("integration")
 class VerifyCommandTest {
   private MemoryStore store;
   private MemoryBroker broker;

@@ -15,6 +15,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.AnnotatedElementContext;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -37,6 +38,7 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
  * for any order of appends, reserves, expiries, snapshots, restarts and replays. Submissions may
  * come twice, early or late, and clocks may jump.
  */
+@Tag("integration")
 final class ApplyPropertyTest {
   private static final int SEEDS = 200;
 

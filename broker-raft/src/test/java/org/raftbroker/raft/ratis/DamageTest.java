@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -25,6 +26,7 @@ import org.raftbroker.storage.StoreException;
 
 /** Replicas whose files are damaged while the others continue. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("slow")
 class DamageTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final RaftConfig NO_SNAPSHOTS =

@@ -7,11 +7,13 @@ import java.lang.management.ThreadMXBean;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 
 /** Does not run concurrently with other tests, because it measures the process. */
+@Tag("slow")
 class FollowerDownTest {
   private static final Subject ORDERS = new Subject("orders");
 

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -19,6 +20,7 @@ import org.raftbroker.raft.ReplicatedShard;
 
 /** In the past, a leader stayed as long as it sent heartbeats, and every publish failed. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("slow")
 class LeadershipTest {
   private static final Subject ORDERS = new Subject("orders");
 

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.NewMessage;
@@ -22,6 +23,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 
 /** In the past, only new messages freed the disk space of deleted ones. */
+@Tag("slow")
 class LogCompactionTest {
   private static final int MIB = 1 << 20;
   private static final int MESSAGES = 30;

@@ -12,11 +12,13 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 
+@Tag("integration")
 class LogSenderTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int PUBLISHES = 20;

@@ -19,9 +19,11 @@ import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two leaders send entries at the same moment. The server only counts the requests it has. */
+@Tag("integration")
 final class RaftAnswersTest {
   private static final byte[] REQUEST = requestFor(RaftGroupId.randomId());
 

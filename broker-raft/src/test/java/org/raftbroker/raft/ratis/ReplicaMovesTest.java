@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -28,6 +29,7 @@ import org.raftbroker.raft.ReplicaStatus.Role;
 
 /** Replicas that arrive, leave or lose their disks while the others continue. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("slow")
 class ReplicaMovesTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final RaftConfig QUICK =

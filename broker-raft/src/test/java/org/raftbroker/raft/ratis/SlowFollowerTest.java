@@ -6,11 +6,13 @@ import static org.awaitility.Awaitility.await;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 
 /** Does not run concurrently with other tests, because it measures the process. */
+@Tag("slow")
 class SlowFollowerTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int MIB = 1 << 20;

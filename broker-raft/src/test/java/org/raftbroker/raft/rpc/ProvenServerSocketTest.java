@@ -10,9 +10,11 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.tls.NodeCredentials;
 
+@Tag("integration")
 class ProvenServerSocketTest {
   private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
 

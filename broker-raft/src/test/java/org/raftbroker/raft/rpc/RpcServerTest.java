@@ -14,10 +14,12 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.tls.NodeCredentials;
 
+@Tag("integration")
 class RpcServerTest {
   private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
   private static final int MAX_BYTES = 1_000;

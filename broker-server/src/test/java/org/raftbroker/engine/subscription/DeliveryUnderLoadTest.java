@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,7 @@ import org.raftbroker.time.SystemScheduler;
  * change between tail and store. Each must receive every message once and in order.
  */
 @Timeout(180)
+@Tag("integration")
 final class DeliveryUnderLoadTest {
   private static final List<Subject> SUBJECTS =
       List.of(new Subject("orders"), new Subject("invoices"), new Subject("stock"));

@@ -15,6 +15,7 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,6 +39,7 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 /** The nodes n1 and n2 have replicas. The node n3 has none, but has subscriptions. */
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("integration")
 final class FollowingTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int SHARDS = 3;

@@ -31,12 +31,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
 /** Tokens of an issuer whose keys are on a real HTTP server. */
+@Tag("integration")
 final class TokensTest {
   private static final Instant NOW = Instant.parse("2030-01-01T00:00:00Z");
 

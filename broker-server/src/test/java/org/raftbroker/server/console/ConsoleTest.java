@@ -22,6 +22,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,6 +41,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** The console on a real HTTP port, with a real node's gRPC port. */
 @Timeout(120)
+@Tag("integration")
 final class ConsoleTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final int WATCHERS = 3;

@@ -15,6 +15,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.proto.BrokerGrpc;
@@ -23,6 +24,7 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 
 /** Attacks each limit of a connection. The node must still serve other clients. */
+@Tag("integration")
 final class AttacksTest {
   private static final int MAX_CALLS = 50;
   private static final int MAX_STREAMS = 2;

@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.proto.BroadcastResponse;
@@ -36,6 +37,7 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 
 /** Tests every method of the public service with a real client. */
+@Tag("integration")
 final class BrokerServiceTest {
   @TempDir Path directory;
   private TestNode node;

@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.BrokerException;
@@ -37,6 +38,7 @@ import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.server.peer.PeerCredentials;
 
 /** The other services on the gRPC port, and how the server stops. */
+@Tag("integration")
 final class GrpcServerTest {
   @TempDir Path directory;
   private TestNode node;

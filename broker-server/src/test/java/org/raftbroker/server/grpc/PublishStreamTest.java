@@ -19,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.BrokerException;
@@ -31,6 +32,7 @@ import org.raftbroker.proto.PublishStreamResponse;
 import org.raftbroker.raft.Shards;
 
 /** Tests publish streams with a real client. */
+@Tag("integration")
 final class PublishStreamTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("body");
   private static final ByteString KIB = ByteString.copyFrom(new byte[1024]);

@@ -20,6 +20,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,6 +36,7 @@ import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 
 /** Every kind of wrong input, with the expected refusal. */
+@Tag("integration")
 final class RefusalsTest {
   @TempDir static Path directory;
   private static TestNode node;

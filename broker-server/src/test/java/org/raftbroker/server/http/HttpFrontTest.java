@@ -18,11 +18,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.server.metrics.BrokerMetrics;
 
+@Tag("integration")
 class HttpFrontTest {
   private static final HttpLimits LIMITS =
       new HttpLimits(4, Duration.ofSeconds(1), Duration.ofSeconds(30));

@@ -18,6 +18,7 @@ import java.util.function.UnaryOperator;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.NewMessage;
@@ -38,6 +39,7 @@ import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.Outcome;
 
 /** Two nodes and the connections between them. */
+@Tag("integration")
 final class PeerConnectionsTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final PeerConfig IMPATIENT =

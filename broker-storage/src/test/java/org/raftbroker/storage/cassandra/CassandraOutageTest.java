@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.raftbroker.message.StoredMessage;
@@ -18,6 +19,7 @@ import org.raftbroker.testservers.NeedsCassandra;
 /** Cassandra becomes unavailable and comes back, while the archive stays open. */
 @NeedsCassandra
 @ExtendWith(WithCassandra.class)
+@Tag("slow")
 final class CassandraOutageTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
 

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +28,7 @@ import org.raftbroker.tls.SelfSigned;
 /** An archive that cannot be used says why, so that an operator knows what to do. */
 @NeedsCassandra
 @ExtendWith(WithCassandra.class)
+@Tag("slow")
 final class CassandraRefusalTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Subject ORDERS = new Subject("orders");

@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.localservers.PortBlock;
@@ -29,6 +30,7 @@ import org.slf4j.LoggerFactory;
  * and recovers by itself.
  */
 @NeedsPostgres
+@Tag("slow")
 final class OutageTest {
   private static final Incarnation LIFE = new Incarnation(1, 7);
 

@@ -10,11 +10,13 @@ import java.nio.file.Path;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.StoreException;
 
+@Tag("slow")
 final class FullDiskTest {
   private static final Subject ORDERS = new Subject("orders");
 

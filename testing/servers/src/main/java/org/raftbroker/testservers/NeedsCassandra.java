@@ -4,6 +4,7 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Skips a test class where {@link TestServers} cannot start a Cassandra. */
@@ -14,4 +15,5 @@ import org.junit.jupiter.api.condition.EnabledIf;
     disabledReason =
         "needs Java 17, as Cassandra 5.0 does; in containers (RAFTBROKER_TEST_SERVERS) it needs"
             + " Docker")
+@Tag("integration")
 public @interface NeedsCassandra {}

@@ -4,6 +4,7 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Skips a test class where {@link TestServers} cannot start a PostgreSQL. */
@@ -12,4 +13,5 @@ import org.junit.jupiter.api.condition.EnabledIf;
 @EnabledIf(
     value = "org.raftbroker.testservers.TestServers#havePostgres",
     disabledReason = "needs Docker, because RAFTBROKER_TEST_SERVERS is containers")
+@Tag("integration")
 public @interface NeedsPostgres {}

@@ -12,10 +12,12 @@ import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks failures only. The tests that use a Cassandra show that it runs. */
+@Tag("integration")
 final class LocalCassandraTest {
   @TempDir Path directory;
 

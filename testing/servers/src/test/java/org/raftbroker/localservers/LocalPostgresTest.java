@@ -17,11 +17,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.postgresql.ds.PGSimpleDataSource;
 import org.raftbroker.localservers.LocalPostgres.Account;
 
+@Tag("slow")
 final class LocalPostgresTest {
   private static final String WRONG_PASSWORD = "28P01";
   private static final Duration LIMIT = Duration.ofMinutes(2);

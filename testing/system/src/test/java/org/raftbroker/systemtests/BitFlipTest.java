@@ -19,6 +19,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 
 /** Disks return other bits than were written to them. */
 @Tag("system")
+@Tag("slow")
 class BitFlipTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 

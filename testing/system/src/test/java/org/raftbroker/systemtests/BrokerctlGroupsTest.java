@@ -26,6 +26,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 @Tag("system")
 @SharedCluster.Usual
 @Timeout(value = 3, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("slow")
 class BrokerctlGroupsTest {
   private static final Duration BOUND = Duration.ofSeconds(60);
 

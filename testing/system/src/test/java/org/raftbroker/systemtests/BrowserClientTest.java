@@ -34,6 +34,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class BrowserClientTest {
   private static final Duration BOUND = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(10);

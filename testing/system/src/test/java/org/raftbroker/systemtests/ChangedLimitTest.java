@@ -24,6 +24,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class ChangedLimitTest {
   private static final String LIMIT = "BROKER_LIMITS_MAXBODYBYTES";
   private static final Duration DEADLINE = Duration.ofSeconds(20);

@@ -44,6 +44,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 @Isolated // measures times
 @ParameterizedClass
 @ValueSource(strings = {"java", "go", "python", "python-blocking", "node"})
+@Tag("slow")
 class ClientBehaviourTest {
   private static final String NOBODY = "127.0.0.1:1";
   private static final Duration AT_ONCE = Duration.ofSeconds(2);

@@ -43,6 +43,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1)
 @Isolated // measures times
+@Tag("slow")
 class ClientConnectionsTest {
   private static final List<String> LANGUAGES = List.of("java", "go", "python", "node");
 

@@ -63,6 +63,7 @@ class ClientsTest {
   }
 
   @Test
+  @Tag("slow")
   void grpcurlNeedsNoFileBecauseNodesAnswerReflection(LocalCluster cluster)
       throws InterruptedException {
     ClientProgram.build("grpcurl");

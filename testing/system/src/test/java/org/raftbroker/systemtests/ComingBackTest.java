@@ -16,6 +16,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 /** A node returns after changes that it did not see. */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class ComingBackTest {
   private static final String SHARDS = "BROKER_CLUSTER_SHARDS";
   private static final Duration BOUND = Duration.ofMinutes(2);

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** The options of the commands in this module. */
+@Tag("system")
 class CommandsTest {
   @Test
   void wrongOptionsAreRefusedWithTheReason() {

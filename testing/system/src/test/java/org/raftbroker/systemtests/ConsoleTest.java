@@ -44,6 +44,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("system")
 @Isolated // measures times
+@Tag("slow")
 class ConsoleTest {
   private static final Duration BOUND = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(50);

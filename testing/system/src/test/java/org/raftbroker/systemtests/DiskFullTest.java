@@ -28,6 +28,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 
 /** Disks fill, with messages or with the files of another program. No node is restarted. */
 @Tag("system")
+@Tag("slow")
 class DiskFullTest {
   private static final Duration BOUND = Duration.ofMinutes(2);
   private static final int MIB = 1 << 20;

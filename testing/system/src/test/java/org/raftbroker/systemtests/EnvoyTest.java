@@ -65,6 +65,7 @@ import org.raftbroker.systemtests.monitoring.Yaml;
 @Tag("system")
 @Isolated // measures times
 @SharedCluster.Usual
+@Tag("slow")
 class EnvoyTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
 

@@ -23,6 +23,7 @@ import org.raftbroker.systemtests.disk.ForgetfulDisk;
 
 /** The disk as programs see it. The disk's own tests check what it may lose. */
 @Tag("system")
+@Tag("slow")
 class ForgetfulDiskTest {
   private static final Duration BOUND = Duration.ofSeconds(20);
 

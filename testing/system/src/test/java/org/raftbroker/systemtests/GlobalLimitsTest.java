@@ -24,6 +24,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 @Tag("system")
 @Isolated // measures times
 @SharedCluster.Usual
+@Tag("slow")
 class GlobalLimitsTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
   private static final Path NONE = Path.of("../..", "deploy", "envoy", "global-limits.yaml");

@@ -30,6 +30,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class GreedyClientTest {
   private static final String LARGE = "greedy.large";
   private static final int LARGEST_BODY_BYTES = 4 << 20;

@@ -24,6 +24,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 
 /** A cluster grows from three nodes to five, and shrinks back to three, while clients work. */
 @Tag("system")
+@Tag("slow")
 class GrowAndShrinkTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 

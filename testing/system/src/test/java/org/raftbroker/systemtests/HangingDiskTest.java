@@ -20,6 +20,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
  * publish failed, and all nodes said that they were ready.
  */
 @Tag("system")
+@Tag("slow")
 class HangingDiskTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 

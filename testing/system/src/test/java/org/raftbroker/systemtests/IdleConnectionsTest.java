@@ -21,6 +21,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
  * all files that a node may open, and a shard stopped because it could not open its own files.
  */
 @Tag("system")
+@Tag("slow")
 class IdleConnectionsTest {
   /** Instead of 20,000, so that fewer connections are enough. */
   private static final int MAX_FILES = 700;

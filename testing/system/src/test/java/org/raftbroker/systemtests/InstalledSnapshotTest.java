@@ -28,6 +28,7 @@ import org.raftbroker.systemtests.disk.ForgetfulDisk;
  * nodes. They could not open it and requested it again, until the leader took a new snapshot.
  */
 @Tag("system")
+@Tag("slow")
 class InstalledSnapshotTest {
   private static final int RECEIVER = 3;
   private static final String DIGEST = ".md5";

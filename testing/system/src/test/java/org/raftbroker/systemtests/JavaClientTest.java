@@ -48,6 +48,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 /** The Java client, while nodes fail. */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class JavaClientTest {
   private static final Duration BOUND = Duration.ofMinutes(2);
   private static final int MESSAGES = 30_000;

@@ -18,6 +18,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 
 /** A node was down for so long that the others have deleted the part of the log that it needs. */
 @Tag("system")
+@Tag("slow")
 class LaggingFollowerTest {
   private static final Duration BOUND = Duration.ofMinutes(2);
 

@@ -16,6 +16,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class LeaderPausedTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 

@@ -20,6 +20,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class MajorityLostTest {
   /**
    * Longer than a failed election and the survivor's own time limit together, so that the survivor

@@ -43,6 +43,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 /** Four nodes, and one shard with replicas on the first three. The fourth node serves it, too. */
 @Tag("system")
 @SharedCluster.Shape(nodes = 4, shards = 1)
+@Tag("slow")
 class NodeWithoutReplicaTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final Duration BOUND = Duration.ofMinutes(1);

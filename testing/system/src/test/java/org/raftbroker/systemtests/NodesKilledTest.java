@@ -37,6 +37,7 @@ class NodesKilledTest {
   }
 
   @Test
+  @Tag("slow")
   void allKilledAtOnceUnderLoadLoseNothing(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("all-killed"), cluster.clients(), 2)) {
@@ -55,6 +56,7 @@ class NodesKilledTest {
    * can hold. In the past, such a node crashed at every start.
    */
   @Test
+  @Tag("slow")
   void nodesComeBackToMoreLogThanFitsIntoTheirMemory(LocalCluster cluster) {
     ByteString body = ByteString.copyFrom(new byte[4 << 20]);
     for (int id = 1; id <= 5; id++) {

@@ -29,6 +29,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
  * reach all nodes.
  */
 @Tag("system")
+@Tag("slow")
 class PartitionTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 

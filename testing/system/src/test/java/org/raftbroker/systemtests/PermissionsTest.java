@@ -64,6 +64,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 
 /** What authenticated callers may do, and how much. */
 @Tag("system")
+@Tag("slow")
 class PermissionsTest {
   @TempDir static Path directory;
   private static SecuredCluster cluster;

@@ -12,6 +12,7 @@ import org.raftbroker.systemtests.disk.ForgetfulDisk;
 import picocli.CommandLine;
 
 /** A short run of {@code testing/power}. */
+@Tag("slow")
 class PowerFailureTest {
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   private Path directory;

@@ -45,6 +45,7 @@ import org.raftbroker.systemtests.monitoring.Rule;
  * that the right alerts fire when nodes fail.
  */
 @Tag("system")
+@Tag("slow")
 class PrometheusTest {
   private static final Duration BOUND = Duration.ofSeconds(40);
 

@@ -13,6 +13,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 /** An operator restarts one node after the other while clients work. */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class RollingRestartTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 

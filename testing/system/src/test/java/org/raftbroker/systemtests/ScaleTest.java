@@ -9,6 +9,7 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** A short run of {@code testing/scale}. */
+@Tag("slow")
 class ScaleTest {
   @TempDir private Path directory;
 

@@ -57,6 +57,7 @@ import org.raftbroker.systemtests.cluster.NodePlace;
 
 /** Who gets in at which port of a secured cluster. */
 @Tag("system")
+@Tag("slow")
 class SecuredPortsTest {
   private static final String N3 = "raftbroker://systemtests/nodes/n3";
 

@@ -18,6 +18,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /** Brokers with Serf agents. Both must see the same members. */
 @Tag("system")
+@Tag("slow")
 class SerfTest {
   /** With few agents to confirm a failure, Serf waits longer before it reports one. */
   private static final Duration BOUND = Duration.ofSeconds(90);

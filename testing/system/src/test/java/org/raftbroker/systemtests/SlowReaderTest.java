@@ -24,6 +24,7 @@ import org.raftbroker.systemtests.load.Subscriber;
 /** A subscriber that reads very slowly costs its node no memory, and loses no message. */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class SlowReaderTest {
   private static final int MESSAGES = 100_000;
   private static final int BODY_BYTES = 256;

@@ -18,6 +18,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class StartAndStopTest {
   private static final Duration REFUSAL_BOUND = Duration.ofSeconds(30);
 

@@ -26,6 +26,7 @@ import org.raftbroker.systemtests.cluster.NodePlace;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class StrangerTest {
   private static final int LISTENING_MILLIS = 3_000;
 

@@ -28,6 +28,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /** Messages with a trace context, and a collector that receives the nodes' spans. */
 @Tag("system")
+@Tag("slow")
 class TracingTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
   private static final String FOLLOWED = "4bf92f3577b34da6a3ce929d0e0e4736";

@@ -46,6 +46,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
  * others. In the past, calls were limited only for each connection, and the node ran out of memory.
  */
 @Tag("system")
+@Tag("slow")
 class UnfinishedCallsTest {
   private static final Duration BOUND = Duration.ofSeconds(60);
   private static final ByteString LARGEST_BODY = ByteString.copyFrom(new byte[4 << 20]);

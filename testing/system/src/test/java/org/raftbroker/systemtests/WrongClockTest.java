@@ -32,6 +32,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
  */
 @Tag("system")
 @SharedCluster.Usual
+@Tag("slow")
 class WrongClockTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
   private static final int WEEK_SECONDS = 7 * 24 * 60 * 60;

@@ -13,6 +13,7 @@ import org.jgroups.JChannel;
 import org.jgroups.protocols.DISCARD;
 import org.jgroups.protocols.TP;
 import org.jgroups.stack.ProtocolStack;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.server.membership.DynamicMembershipTest;
 import org.raftbroker.server.membership.Fleet;
@@ -23,6 +24,7 @@ import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.RecordedChanges;
 
 /** Gossip between members in this JVM and in other processes. */
+@Tag("slow")
 final class JGroupsMembershipTest extends DynamicMembershipTest {
   @Override
   protected Fleet newFleet() {

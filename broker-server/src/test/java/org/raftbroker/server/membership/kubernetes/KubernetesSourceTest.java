@@ -15,6 +15,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
@@ -24,6 +25,7 @@ import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.RecordedChanges;
 
 /** Uses a small server with the required part of the Kubernetes API. */
+@Tag("integration")
 class KubernetesSourceTest {
   private static final Duration GONE_AFTER = Duration.ofMinutes(1);
 

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
@@ -19,6 +20,7 @@ import org.raftbroker.server.membership.jgroups.JGroupsSource;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Real gossip whose only contacts are the pods. */
+@Tag("integration")
 class PodContactsTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 

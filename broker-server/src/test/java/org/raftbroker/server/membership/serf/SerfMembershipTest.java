@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.config.Address;
@@ -19,6 +20,7 @@ import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 
 /** Membership with real Serf agents. */
+@Tag("slow")
 final class SerfMembershipTest extends DynamicMembershipTest {
   @TempDir Path logs;
 

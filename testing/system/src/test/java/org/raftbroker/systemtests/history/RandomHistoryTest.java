@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Random;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.RepetitionInfo;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The checker finds every broken promise, and reports nothing in correct histories. */
+@Tag("integration")
 class RandomHistoryTest {
   private static final int STEPS = 60;
   private static final int SEEDS = 200;
