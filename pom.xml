@@ -32,10 +32,14 @@
   </modules>
 
   <properties>
+    <!-- Which tests run, as an expression of JUnit's tags. ./test sets it for each tier (CONTRIBUTING.md). -->
+    <tests.tags>any() | none()</tests.tags>
     <!-- Test classes at a time, each in a Java of its own: most wait for timers and servers more than for a processor. -->
     <tests.at.once>4</tests.at.once>
     <!-- Tests, and nodes that live for a minute, end before what the slow compiler makes of them has paid for itself. -->
     <tests.java.options>-XX:TieredStopAtLevel=1</tests.java.options>
+    <!-- The programs and the system tests set "verify": their class paths contain the libraries of the other modules. -->
+    <libraries.check.phase>none</libraries.check.phase>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-24T00:00:00Z</project.build.outputTimestamp>
@@ -491,6 +495,7 @@
         <configuration>
           <argLine>-Xmx1g ${tests.java.options} -XX:+EnableDynamicAgentLoading -Djava.util.logging.config.file=/dev/null</argLine>
           <forkCount>${tests.at.once}</forkCount>
+          <groups>${tests.tags}</groups>
           <trimStackTrace>false</trimStackTrace>
         </configuration>
       </plugin>
@@ -575,7 +580,7 @@
             <goals>
               <goal>enforce</goal>
             </goals>
-            <phase>verify</phase>
+            <phase>${libraries.check.phase}</phase>
             <configuration>
               <rules>
                 <banDuplicateClasses>
@@ -608,7 +613,8 @@
           <java>
             <includes>
               <include>src/*/java/**/*.java</include>
-              <include>clients/java/*.java</include>
+              <!-- The driver of clients/java. -->
+              <include>*.java</include>
             </includes>
             <googleJavaFormat>
               <version>1.28.0</version>
@@ -638,4 +644,31 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- For the quick tier of ./test: compiles without Error Prone, which takes most of the time of a build. -->
+      <id>quick</id>
+      <properties>
+        <enforcer.skip>true</enforcer.skip>
+        <!-- These tests wait for nothing, so each further JVM only costs its start. -->
+        <tests.at.once>1</tests.at.once>
+      </properties>
+      <build>
+        <!-- Separate, so that no other build takes these classes for checked ones. ArchUnit recognises tests by "target/test-classes". -->
+        <directory>${project.basedir}/target/quick/target</directory>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <proc>none</proc>
+              <compilerArgs combine.self="override" />
+              <annotationProcessorPaths combine.self="override" />
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

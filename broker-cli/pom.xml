@@ -11,6 +11,10 @@
   <artifactId>broker-cli</artifactId>
   <name>RaftBroker brokerctl</name>
 
+  <properties>
+    <libraries.check.phase>verify</libraries.check.phase>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.api.grpc</groupId>

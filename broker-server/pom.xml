@@ -11,6 +11,10 @@
   <artifactId>broker-server</artifactId>
   <name>RaftBroker server</name>
 
+  <properties>
+    <libraries.check.phase>verify</libraries.check.phase>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>ch.qos.logback</groupId>

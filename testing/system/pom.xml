@@ -13,6 +13,7 @@
   <name>RaftBroker system tests</name>
 
   <properties>
+    <libraries.check.phase>verify</libraries.check.phase>
     <!-- The analysis takes the interfaces of generated stubs (guava) for a use of ours, and the order of the reactor for none. -->
     <mdep.analyze.skip>true</mdep.analyze.skip>
   </properties>
@@ -230,7 +231,7 @@
           <includes>
             <include>**/*Test.java</include>
           </includes>
-          <groups>system</groups>
+          <groups>system &amp; (${tests.tags})</groups>
           <argLine>-Xmx1500m ${tests.java.options} -Djava.util.logging.config.file=/dev/null</argLine>
           <environmentVariables>
             <!-- Of the nodes. -->
