@@ -46,10 +46,6 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
-      <artifactId>raftbroker-proto</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
