@@ -3,9 +3,11 @@ package org.raftbroker.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A failure names its seed. Replay it with {@code ./test --simulate SEED}. */
+@Tag("simulation")
 final class SimulationTest {
   private static final int ALL_SEEDS = 1_000;
   private static final int SEEDS = Integer.getInteger("simulation.seeds", ALL_SEEDS);
