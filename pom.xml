@@ -25,7 +25,8 @@
     <module>broker-storage</module>
     <module>broker-raft</module>
     <module>broker-engine</module>
-    <module>testing/simulation</module><module>broker-server</module>
+    <module>testing/simulation</module>
+    <module>broker-server</module>
     <module>clients/java</module>
     <module>broker-cli</module>
     <module>testing/system</module>

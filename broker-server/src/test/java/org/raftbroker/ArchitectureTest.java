@@ -10,6 +10,7 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchCondition;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.NullMarked;
  * refuses all others. A new package needs a new rule. docs/internals.md has the same list; {@link
  * ArchitectureRulesTest} shows that each rule can fail.
  */
-@AnalyzeClasses(packages = "org.raftbroker", importOptions = ImportOption.DoNotIncludeTests.class)
+@AnalyzeClasses(packages = "org.raftbroker", importOptions = ArchitectureTest.WithoutTests.class)
 final class ArchitectureTest {
   private static final String ROOT = "org.raftbroker.";
   private static final String PROTOBUF = "com.google.protobuf..";
@@ -591,6 +592,14 @@ final class ArchitectureTest {
           .and()
           .resideOutsideOfPackage("org.raftbroker.proto..")
           .should(beInANullMarkedPackage());
+
+  /** Also leaves out the fixtures of other modules. */
+  static final class WithoutTests implements ImportOption {
+    @Override
+    public boolean includes(Location location) {
+      return !location.contains("/test-classes/") && !location.contains("-tests.jar");
+    }
+  }
 
   private static String ours(String name) {
     return ROOT + name;

@@ -27,16 +27,16 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ShardQueries;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Entry;
@@ -166,8 +166,8 @@ public final class LeaderOfOne
   }
 
   @Override
-  public Standing standing() {
-    return new Standing(
+  public RaftState raftState() {
+    return new RaftState(
         term.get(),
         true,
         store.appliedIndex(),
@@ -232,7 +232,7 @@ public final class LeaderOfOne
   }
 
   @Override
-  public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
+  public CompletableFuture<GroupResponse> askLeader(String memberId, GroupRequest request) {
     return failedFuture(alone());
   }
 

@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.proto.peer.RefusalAnswer;
+import org.raftbroker.proto.peer.PeerRefusal;
 
 /**
  * A refusal that the client receives: a reason for programs, a message for people that names the
@@ -44,7 +44,7 @@ public final class BrokerException extends RuntimeException {
    * Returns the refusal that another node has sent. A reason of a newer version counts as an
    * outage.
    */
-  public static BrokerException of(RefusalAnswer proto) {
+  public static BrokerException of(PeerRefusal proto) {
     return new BrokerException(
         Stream.of(Reason.values())
             .filter(known -> known.name().equals(proto.getReason()))
@@ -68,8 +68,8 @@ public final class BrokerException extends RuntimeException {
   }
 
   /** Returns this refusal for another node, without its metadata. */
-  public RefusalAnswer toProto() {
-    return RefusalAnswer.newBuilder()
+  public PeerRefusal toProto() {
+    return PeerRefusal.newBuilder()
         .setReason(reason.name())
         .setText(String.valueOf(getMessage()))
         .build();

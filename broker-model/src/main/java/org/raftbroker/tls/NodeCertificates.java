@@ -100,7 +100,7 @@ public final class NodeCertificates {
   }
 
   /** Verifies the certificate of a connection's other end; null if it has none. */
-  public @Nullable Holder holder(SSLSession session) throws CertificateException {
+  public @Nullable PeerIdentity holder(SSLSession session) throws CertificateException {
     try {
       Certificate[] chain = session.getPeerCertificates();
       return holder(Arrays.copyOf(chain, chain.length, X509Certificate[].class));
@@ -110,12 +110,13 @@ public final class NodeCertificates {
   }
 
   /** Verifies a chain, and returns whom its first certificate names. */
-  public Holder holder(X509Certificate[] chain) throws CertificateException {
+  public PeerIdentity holder(X509Certificate[] chain) throws CertificateException {
     Loaded now = loaded;
     return holder(chain, now.nodes, now.clients);
   }
 
-  private Holder holder(X509Certificate[] chain, Authorities nodes, @Nullable Authorities clients)
+  private PeerIdentity holder(
+      X509Certificate[] chain, Authorities nodes, @Nullable Authorities clients)
       throws CertificateException {
     String name = name(chain[0]);
     Instant expires = chain[0].getNotAfter().toInstant();
@@ -123,13 +124,14 @@ public final class NodeCertificates {
     boolean isNode = name.equals(prefix + "nodes/" + last);
     if (isNode || name.equals(prefix + "proxies/" + last)) {
       nodes.check(chain);
-      return new Holder(isNode ? Holder.Kind.NODE : Holder.Kind.PROXY, last, expires);
+      return new PeerIdentity(
+          isNode ? PeerIdentity.Kind.NODE : PeerIdentity.Kind.PROXY, last, expires);
     }
     if (clients == null) {
       throw new CertificateException(name + " is not a node of this cluster");
     }
     clients.check(chain);
-    return new Holder(Holder.Kind.CLIENT, name, expires);
+    return new PeerIdentity(PeerIdentity.Kind.CLIENT, name, expires);
   }
 
   private static String name(X509Certificate certificate) throws CertificateException {
@@ -143,7 +145,7 @@ public final class NodeCertificates {
             () -> new CertificateException("the certificate has no subject alternative name"));
   }
 
-  private static void requireNode(Holder holder, String id) throws CertificateException {
+  private static void requireNode(PeerIdentity holder, String id) throws CertificateException {
     if (!holder.isNode(id)) {
       throw new CertificateException("the certificate is of " + holder + ", not of node " + id);
     }
@@ -154,7 +156,7 @@ public final class NodeCertificates {
     return own;
   }
 
-  /** Returns what accepts every certificate that has a {@link Holder}. */
+  /** Returns what accepts every certificate that has a {@link PeerIdentity}. */
   public TrustManager anyHolder() {
     return new CertificateCheck(this::holder);
   }

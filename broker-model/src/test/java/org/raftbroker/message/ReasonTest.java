@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.raftbroker.proto.peer.RefusalAnswer;
+import org.raftbroker.proto.peer.PeerRefusal;
 
 class ReasonTest {
   @Test
@@ -15,7 +15,7 @@ class ReasonTest {
 
   @Test
   void aReasonOfANewerVersionIsAnOutage() {
-    RefusalAnswer refusal = RefusalAnswer.newBuilder().setReason("NOT_INVENTED_YET").build();
+    PeerRefusal refusal = PeerRefusal.newBuilder().setReason("NOT_INVENTED_YET").build();
 
     assertThat(BrokerException.of(refusal).reason().isOutage()).isTrue();
   }

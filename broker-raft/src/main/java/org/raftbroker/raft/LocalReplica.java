@@ -14,7 +14,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
@@ -191,7 +191,7 @@ final class LocalReplica implements ShardQueries {
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(
+  public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return fromDisk(() -> readNow(subject, fromId, maxBytes))
         .thenCompose(
@@ -201,7 +201,7 @@ final class LocalReplica implements ShardQueries {
                     : CompletableFuture.completedFuture(run));
   }
 
-  private CompletableFuture<MessageRun> caughtUp(
+  private CompletableFuture<MessageRange> caughtUp(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return readBarrier()
         .thenCompose(done -> fromDisk(() -> readNow(subject, fromId, maxBytes)))
@@ -220,10 +220,10 @@ final class LocalReplica implements ShardQueries {
   }
 
   /** Reads on the calling thread; throws a {@link StoreException} if the store cannot be read. */
-  CompletableFuture<MessageRun> readNow(Subject subject, long fromId, int maxBytes) {
+  CompletableFuture<MessageRange> readNow(Subject subject, long fromId, int maxBytes) {
     long keptFrom = Math.max(fromId, reader.firstId(subject));
     if (keptFrom > reader.archivedId(subject)) {
-      MessageRun run = readStore(subject, keptFrom, maxBytes);
+      MessageRange run = readStore(subject, keptFrom, maxBytes);
       // Check again: messages that the archiver moved during the read are missing from the run.
       if (keptFrom > reader.archivedId(subject)) {
         return CompletableFuture.completedFuture(run);
@@ -233,7 +233,7 @@ final class LocalReplica implements ShardQueries {
         archive(subject).read(subject, keptFrom, reader.archivedId(subject), maxBytes));
   }
 
-  private MessageRun readStore(Subject subject, long fromId, int maxBytes) {
+  private MessageRange readStore(Subject subject, long fromId, int maxBytes) {
     // Read the head before the messages: a message that is applied in between is then above
     // completeTo, not missing below it.
     long head = reader.head(subject);
@@ -242,7 +242,7 @@ final class LocalReplica implements ShardQueries {
     for (StoredMessage message : messages) {
       bytes += message.frame().length;
     }
-    return new MessageRun(
+    return new MessageRange(
         messages, bytes < maxBytes ? head : messages.get(messages.size() - 1).id());
   }
 
@@ -317,8 +317,8 @@ final class LocalReplica implements ShardQueries {
   }
 
   @Override
-  public CompletableFuture<Standing> standing() {
-    return now(log::standing);
+  public CompletableFuture<RaftState> raftState() {
+    return now(log::raftState);
   }
 
   /** Retries until an election is over, as a publish does. */

@@ -11,10 +11,10 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
 /**
- * Asks a shard's replicas on other nodes. A question goes to the replica that answered last and, if
- * it does not answer, to the next one. After trying every replica, it starts over until a time
- * limit, because elections and restarts are short. If a replica refuses because of the question
- * itself, that refusal is the answer. Any thread; never blocks.
+ * Asks a shard's replicas on other nodes. A query goes to the replica that answered last and, if it
+ * does not answer, to the next one. After trying every replica, it starts over until a time limit,
+ * because elections and restarts are short. If a replica refuses because of the query itself, that
+ * refusal is the answer. Any thread; never blocks.
  */
 final class OtherReplicas {
   /** An election takes a few of these pauses. */
@@ -41,8 +41,8 @@ final class OtherReplicas {
 
   /** Asks the replicas until one answers; fails with a {@link BrokerException}. */
   <T extends @Nullable Object> CompletableFuture<T> ask(
-      Function<ShardQueries, CompletableFuture<T>> question) {
-    return new Asking<>(question).askNext();
+      Function<ShardQueries, CompletableFuture<T>> query) {
+    return new Asking<>(query).askNext();
   }
 
   private List<String> inTurn() {
@@ -54,11 +54,11 @@ final class OtherReplicas {
     return members;
   }
 
-  /** One question and the replicas left to try, one after the other. */
+  /** One query and the replicas left to try, one after the other. */
   private final class Asking<T extends @Nullable Object> {
-    private final Function<ShardQueries, CompletableFuture<T>> question;
+    private final Function<ShardQueries, CompletableFuture<T>> query;
 
-    // No new round begins after this time; the last question may end later.
+    // No new round begins after this time; the last query may end later.
     private final long deadlineNanos =
         shared.timer().nanoTime()
             + TimeUnit.MILLISECONDS.toNanos(shared.leaderlessPatienceMillis());
@@ -66,8 +66,8 @@ final class OtherReplicas {
     private List<String> left = inTurn();
     private @Nullable Throwable lastFailure;
 
-    Asking(Function<ShardQueries, CompletableFuture<T>> question) {
-      this.question = question;
+    Asking(Function<ShardQueries, CompletableFuture<T>> query) {
+      this.query = query;
     }
 
     CompletableFuture<T> askNext() {
@@ -92,7 +92,7 @@ final class OtherReplicas {
 
     private CompletableFuture<T> ask(String member) {
       try {
-        return question.apply(shared.peers().replica(member, shard));
+        return query.apply(shared.peers().replica(member, shard));
       } catch (RuntimeException e) {
         return CompletableFuture.failedFuture(e); // unreachable: treated like a missing answer
       }

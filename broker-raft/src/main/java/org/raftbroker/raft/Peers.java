@@ -23,7 +23,7 @@ public interface Peers {
       String memberId, int shard, List<Submission> submissions);
 
   /**
-   * Returns access to a member's replica of a shard. Each question goes to that member only, and is
+   * Returns access to a member's replica of a shard. Each query goes to that member only, and is
    * answered or fails within a time limit.
    *
    * @throws RuntimeException of any kind, if the member is unreachable

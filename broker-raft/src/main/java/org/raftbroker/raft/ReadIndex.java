@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * Finds the index up to which a shard's log is committed. A replica that has applied this index has
  * everything that was acknowledged before the call (ReadIndex; Ongaro's Raft thesis, section 6.4).
  * The leader knows the index, if it still leads: a majority of the voters must know no higher term.
- * This node's own replica is one of them, so with three voters a single question is enough.
+ * This node's own replica is one of them, so with three voters a single query is enough.
  *
  * <p>Ratis has its own read index, but it does not confirm a leader again until that leader commits
  * something: a leader that was deposed meanwhile would return stale data.
@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries> others) {
   /** Returns the commit index; fails if no leader is known, or if no majority confirms it. */
   CompletableFuture<Long> find() {
-    Standing here;
+    RaftState here;
     try {
-      here = own.standing();
+      here = own.raftState();
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -35,9 +35,9 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
         : ask(leader).thenCompose(there -> new Vote(leader, there).with(selfId, here).elected());
   }
 
-  private CompletableFuture<Standing> ask(String member) {
+  private CompletableFuture<RaftState> ask(String member) {
     try {
-      return others.apply(member).standing();
+      return others.apply(member).raftState();
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(e); // unreachable
     }
@@ -45,14 +45,14 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
 
   /** The vote on whether a leader still leads. */
   private final class Vote {
-    private final Standing leader;
+    private final RaftState leader;
     private final CompletableFuture<Long> index = new CompletableFuture<>();
 
     // Guarded by "this".
     private final Set<String> agree = new HashSet<>();
     private int open;
 
-    Vote(String leaderId, Standing leader) {
+    Vote(String leaderId, RaftState leader) {
       this.leader = leader;
       if (leader.leads()) {
         agree.add(leaderId);
@@ -61,12 +61,12 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
       }
     }
 
-    synchronized Vote with(String member, @Nullable Standing standing) {
-      if (standing != null && standing.term() > leader.term()) {
+    synchronized Vote with(String member, @Nullable RaftState raftState) {
+      if (raftState != null && raftState.term() > leader.term()) {
         index.completeExceptionally(
             new IllegalStateException(
-                member + " knows a newer leader, of term " + standing.term()));
-      } else if (standing != null) {
+                member + " knows a newer leader, of term " + raftState.term()));
+      } else if (raftState != null) {
         agree.add(member);
       }
       if (leader.isMajority(agree)) {
@@ -90,12 +90,12 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
         open = asked.size();
       }
       for (String member : asked) {
-        var unused = ask(member).whenComplete((standing, failure) -> answered(member, standing));
+        var unused = ask(member).whenComplete((raftState, failure) -> answered(member, raftState));
       }
     }
 
-    private synchronized void answered(String member, @Nullable Standing standing) {
-      with(member, standing);
+    private synchronized void answered(String member, @Nullable RaftState raftState) {
+      with(member, raftState);
       if (--open == 0 && !index.isDone()) {
         index.completeExceptionally(
             new IllegalStateException("no majority confirms the leader of term " + leader.term()));

@@ -27,7 +27,7 @@ public interface ReplicatedLog {
   long leaderlessMillis();
 
   /** Returns this replica's state in its Raft group; throws if it does not serve. */
-  Standing standing();
+  RaftState raftState();
 
   /** Completes once this replica has applied the entry at this index and all before it. */
   CompletableFuture<Void> applied(long index);

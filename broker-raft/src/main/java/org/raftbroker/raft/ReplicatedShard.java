@@ -21,7 +21,7 @@ import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
@@ -271,7 +271,7 @@ public final class ReplicatedShard implements Shard {
 
   /** Returns the Raft term in which this node's replica leads; empty if it does not lead. */
   public OptionalLong leadingTerm() {
-    Standing state = leads() ? local.standing().exceptionally(stopped -> null).join() : null;
+    RaftState state = leads() ? local.raftState().exceptionally(stopped -> null).join() : null;
     return state != null && state.leads() ? OptionalLong.of(state.term()) : OptionalLong.empty();
   }
 
@@ -281,12 +281,12 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(
+  public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     boolean elsewhere = others.exist();
     if (!elsewhere || replica.serves()) {
       try {
-        CompletableFuture<MessageRun> here = local.readNow(subject, fromId, maxBytes);
+        CompletableFuture<MessageRange> here = local.readNow(subject, fromId, maxBytes);
         // If the caller knows of a higher id, this replica may be being rebuilt: do not wait.
         if (!elsewhere
             || !here.isDone()
@@ -340,25 +340,25 @@ public final class ReplicatedShard implements Shard {
   }
 
   @Override
-  public CompletableFuture<Standing> standing() {
-    return anywhere(ShardQueries::standing);
+  public CompletableFuture<RaftState> raftState() {
+    return anywhere(ShardQueries::raftState);
   }
 
   /** Asks this node's replica if it serves, otherwise the replicas of other nodes, if any. */
   private <T extends @Nullable Object> CompletableFuture<T> anywhere(
-      Function<ShardQueries, CompletableFuture<T>> question) {
+      Function<ShardQueries, CompletableFuture<T>> query) {
     if (!others.exist()) {
-      return question.apply(local);
+      return query.apply(local);
     }
     return replica.serves()
-        ? question
+        ? query
             .apply(local)
             .exceptionallyCompose(
                 failure ->
                     BrokerException.reasonOf(failure) == Reason.REPLICA_UNAVAILABLE
-                        ? others.ask(question)
+                        ? others.ask(query)
                         : CompletableFuture.failedFuture(failure))
-        : others.ask(question);
+        : others.ask(query);
   }
 
   @Override
@@ -428,7 +428,7 @@ public final class ReplicatedShard implements Shard {
    *
    * @throws StoreException if the replica cannot be read
    */
-  public CompletableFuture<MessageRun> readHere(Subject subject, long fromId, int maxBytes) {
+  public CompletableFuture<MessageRange> readHere(Subject subject, long fromId, int maxBytes) {
     return local.readNow(subject, fromId, maxBytes);
   }
 

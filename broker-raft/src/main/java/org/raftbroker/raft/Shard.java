@@ -15,7 +15,7 @@ import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.StoreException;
 
@@ -91,7 +91,7 @@ public interface Shard extends ShardQueries {
    * @throws StoreException if this node's replica cannot be read and no other exists
    */
   @Override
-  CompletableFuture<MessageRun> read(Subject subject, long fromId, int maxBytes, long knownHead);
+  CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
   /**
    * Returns a subject's largest body in bytes, or 0 for none, as far as this node knows it. Without

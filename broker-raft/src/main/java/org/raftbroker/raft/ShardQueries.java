@@ -9,7 +9,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
@@ -42,7 +42,7 @@ public interface ShardQueries {
    * @param knownHead an id that the caller knows the subject has reached; a replica that is behind
    *     it and has nothing to return catches up first
    */
-  CompletableFuture<MessageRun> read(Subject subject, long fromId, int maxBytes, long knownHead);
+  CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes, long knownHead);
 
   /**
    * Returns the range of ids in which a subject can be read.
@@ -77,5 +77,5 @@ public interface ShardQueries {
   CompletableFuture<Void> readBarrier();
 
   /** Returns the replica's state in its Raft group. */
-  CompletableFuture<Standing> standing();
+  CompletableFuture<RaftState> raftState();
 }

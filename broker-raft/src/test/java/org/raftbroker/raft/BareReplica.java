@@ -7,11 +7,11 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /** A replica without messages. It only reports how up to date it is. */
-record BareReplica(CompletableFuture<Void> readBarrier, CompletableFuture<Standing> standing)
+record BareReplica(CompletableFuture<Void> readBarrier, CompletableFuture<RaftState> raftState)
     implements ShardQueries {
   @Override
   public CompletableFuture<StoredMessage> fetch(Subject subject, long id) {
@@ -19,7 +19,7 @@ record BareReplica(CompletableFuture<Void> readBarrier, CompletableFuture<Standi
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(
+  public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     throw new UnsupportedOperationException("it has no messages");
   }

@@ -311,7 +311,7 @@ class GroupCommitTest {
     }
 
     @Override
-    public Standing standing() {
+    public RaftState raftState() {
       throw new UnsupportedOperationException("nobody reads here");
     }
 

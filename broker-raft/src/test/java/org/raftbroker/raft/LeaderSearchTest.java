@@ -274,7 +274,7 @@ final class LeaderSearchTest {
     }
 
     @Override
-    public Standing standing() {
+    public RaftState raftState() {
       throw new UnsupportedOperationException("nobody reads here");
     }
 

@@ -28,7 +28,7 @@ import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 
 /** Creates random commands on a few subjects and keys, so that they affect each other. */
@@ -97,9 +97,9 @@ public final class RandomCommands {
   private AdoptSubjects adopt() {
     List<AdoptedSubject> adopted = new ArrayList<>();
     for (Subject subject : SUBJECTS.subList(0, random.nextInt(SUBJECTS.size() + 1))) {
-      List<ReservedRun> reserved = new ArrayList<>();
+      List<ReservedRange> reserved = new ArrayList<>();
       for (int left = random.nextInt(4); left > 0; left--) {
-        reserved.add(new ReservedRun(subject, random.nextLong(), random.nextLong()));
+        reserved.add(new ReservedRange(subject, random.nextLong(), random.nextLong()));
       }
       adopted.add(
           new AdoptedSubject(

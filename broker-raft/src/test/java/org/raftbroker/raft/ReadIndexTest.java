@@ -20,7 +20,7 @@ class ReadIndexTest {
   private static final Set<String> THREE = Set.of("n1", "n2", "n3");
   private static final Set<String> NONE = Set.of();
 
-  private final Map<String, Standing> standingById = new HashMap<>();
+  private final Map<String, RaftState> standingById = new HashMap<>();
   private final List<String> asked = new ArrayList<>();
   private @Nullable String leaderId = "n2";
 
@@ -99,7 +99,7 @@ class ReadIndexTest {
 
   private void stands(
       String id, long term, boolean leads, long committed, Set<String> voters, Set<String> former) {
-    standingById.put(id, new Standing(term, leads, committed, voters, former));
+    standingById.put(id, new RaftState(term, leads, committed, voters, former));
   }
 
   private long find() {
@@ -108,12 +108,12 @@ class ReadIndexTest {
 
   private ShardQueries other(String member) {
     asked.add(member);
-    Standing standing = standingById.get(member);
+    RaftState raftState = standingById.get(member);
     return new BareReplica(
         new CompletableFuture<>(),
-        standing == null
+        raftState == null
             ? CompletableFuture.failedFuture(new IOException(member + " is down"))
-            : CompletableFuture.completedFuture(standing));
+            : CompletableFuture.completedFuture(raftState));
   }
 
   private final class OwnLog implements ReplicatedLog {
@@ -124,7 +124,7 @@ class ReadIndexTest {
 
     @Override
     public boolean leads() {
-      return standing().leads();
+      return raftState().leads();
     }
 
     @Override
@@ -138,7 +138,7 @@ class ReadIndexTest {
     }
 
     @Override
-    public Standing standing() {
+    public RaftState raftState() {
       return Objects.requireNonNull(standingById.get("n1"));
     }
 

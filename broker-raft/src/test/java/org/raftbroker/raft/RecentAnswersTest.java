@@ -39,7 +39,7 @@ final class RecentAnswersTest {
   void leastRecentlyWantedGoes() {
     answers.get("a");
     answers.get("b");
-    pending.forEach(question -> question.complete(1));
+    pending.forEach(query -> query.complete(1));
     assertThat(answers.get("a")).isEqualTo(1);
 
     answers.get("c");

@@ -16,7 +16,7 @@ import org.raftbroker.engine.queue.Leaders;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.pattern.Matches;
-import org.raftbroker.engine.subscription.pattern.Wildcards;
+import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.ApplyListener;
@@ -93,7 +93,7 @@ public final class BrokerNode {
   private final PeerFeeds feeds;
   private final CursorDelivery delivery;
   private final Matches matches;
-  private final Wildcards wildcards;
+  private final PatternDelivery patterns;
   private final Dispatchers dispatchers;
   private final Groups groups;
   private final ApplyListener applied;
@@ -178,8 +178,8 @@ public final class BrokerNode {
     delivery =
         new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, scheduler, metrics);
     matches = new Matches(ratis.replicatedShards(), scheduler);
-    wildcards =
-        new Wildcards(
+    patterns =
+        new PatternDelivery(
             ratis.shards(), matches, new PeerMatches(directory, peers), clock, scheduler, metrics);
     long groupHeapBytes = Runtime.getRuntime().maxMemory() / 8;
     dispatchers = new Dispatchers(ratis.replicatedShards(), clock, scheduler, groupHeapBytes);
@@ -188,7 +188,7 @@ public final class BrokerNode {
     applied = ApplyListener.all(delivery, dispatchers, matches);
     controlPlane = new ControlPlane(config, map, ratis, peers, membership, applied);
     security = new Security(config.security(), own, controlPlane.editor(), ratis.shards(), clock);
-    PeerBroadcast broadcast = new PeerBroadcast(delivery, wildcards, peers, clock);
+    PeerBroadcast broadcast = new PeerBroadcast(delivery, patterns, peers, clock);
     peerService =
         new PeerService(
             ratis.forwardedSubmissions(),
@@ -255,7 +255,7 @@ public final class BrokerNode {
     metrics.watch(ratis.shards());
     metrics.watch(delivery);
     metrics.watch(dispatchers);
-    metrics.watchPatterns(wildcards::subscriptions);
+    metrics.watchPatterns(patterns::subscriptions);
     metrics.watch(membership);
     metrics.watch(config.node().dataDir(), budget.reserveBytes());
     metrics.watchClock(clock::skewMillis);
@@ -432,7 +432,7 @@ public final class BrokerNode {
         new BrokerException(
             Reason.SHUTTING_DOWN,
             "this node is stopping; resume at another node after the last id received"));
-    wildcards.endAll(
+    patterns.endAll(
         new BrokerException(
             Reason.SHUTTING_DOWN,
             "this node is stopping; resume at another node from the last position"));

@@ -20,9 +20,9 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
@@ -33,7 +33,7 @@ import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
@@ -180,7 +180,7 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(
+  public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     if (hanging.contains(subject)) {
       return new CompletableFuture<>();
@@ -190,7 +190,7 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
     List<StoredMessage> messages = reader().read(subject, keptFrom, maxBytes);
     long bytes = messages.stream().mapToLong(message -> message.frame().length).sum();
     long completeTo = bytes < maxBytes ? head : messages.get(messages.size() - 1).id();
-    return CompletableFuture.completedFuture(new MessageRun(messages, completeTo));
+    return CompletableFuture.completedFuture(new MessageRange(messages, completeTo));
   }
 
   @Override
@@ -210,8 +210,8 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<Standing> standing() {
-    return CompletableFuture.completedFuture(new Standing(1, true, 0, Set.of("n1"), Set.of()));
+  public CompletableFuture<RaftState> raftState() {
+    return CompletableFuture.completedFuture(new RaftState(1, true, 0, Set.of("n1"), Set.of()));
   }
 
   @Override

@@ -52,7 +52,7 @@ public interface Archive extends AutoCloseable {
    * @param maxBytes stop once the frames add up to this many bytes; one message is returned even if
    *     it alone is larger
    */
-  CompletableFuture<MessageRun> read(Subject subject, long fromId, long toId, int maxBytes);
+  CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes);
 
   /**
    * Returns the lowest id up to {@code toId} whose message was published at or after {@code

@@ -50,11 +50,11 @@ public record ArchiveState(
     return backlogIds >= MAX_BACKLOG_IDS;
   }
 
-  public ArchiveState with(BacklogRun added) {
+  public ArchiveState with(BacklogRange added) {
     return plus(added.messages(), added.ids(), added.bytes());
   }
 
-  public ArchiveState without(BacklogRun archived) {
+  public ArchiveState without(BacklogRange archived) {
     return plus(-archived.messages(), -archived.ids(), -archived.bytes());
   }
 

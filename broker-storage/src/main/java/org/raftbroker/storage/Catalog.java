@@ -48,7 +48,7 @@ public interface Catalog extends AutoCloseable {
   List<ArchivedSubject> subjects(int shard, String afterName, int limit);
 
   /** Returns the reserved runs of some subjects, by rising ids; subjects without any are absent. */
-  Map<Subject, List<Changes.ReservedRun>> reserved(List<Subject> subjects);
+  Map<Subject, List<Changes.ReservedRange>> reserved(List<Subject> subjects);
 
   @Override
   void close();
@@ -106,7 +106,7 @@ public interface Catalog extends AutoCloseable {
       Incarnation incarnation,
       long upToIndex,
       List<ArchivedSubject> subjects,
-      List<Changes.ReservedRun> reserved,
+      List<Changes.ReservedRange> reserved,
       long backlogMessages,
       long atMillis) {
     public ArchiveStep {

@@ -29,15 +29,15 @@ public record Changes(
     long timeMillis,
     Map<Subject, SubjectState> subjects,
     List<StoredMessage> messages,
-    List<ReservedRun> reserved,
+    List<ReservedRange> reserved,
     Map<Long, OriginState> origins,
     List<Long> forgottenOrigins,
     List<NewKey> keys,
     List<ShardView.ExpiringMessage> expiredMessages,
     List<ShardView.ExpiringKeys> expiredKeys,
     ArchiveState archive,
-    List<BacklogRun> backlog,
-    List<BacklogRun> archived,
+    List<BacklogRange> backlog,
+    List<BacklogRange> archived,
     Retention retention,
     @Nullable VersionedMap clusterMap,
     GroupChanges groups) {
@@ -55,7 +55,7 @@ public record Changes(
     archived = List.copyOf(archived);
   }
 
-  public record ReservedRun(Subject subject, long fromId, long toId) {}
+  public record ReservedRange(Subject subject, long fromId, long toId) {}
 
   /**
    * Changes of what is kept of subjects.
@@ -70,7 +70,7 @@ public record Changes(
       Map<Subject, SubjectSettings> settings,
       List<SizeMark> marks,
       Map<Subject, Boolean> removals,
-      List<RemovedRun> removed,
+      List<RemovedRange> removed,
       Map<Subject, Long> aging) {
     public static final Retention NONE =
         new Retention(Map.of(), List.of(), Map.of(), List.of(), Map.of());
@@ -88,7 +88,7 @@ public record Changes(
   public record SizeMark(Subject subject, long id, long publishedBytes) {}
 
   /** A range of a subject's ids, with the number and size of its messages in the store. */
-  public record RemovedRun(
+  public record RemovedRange(
       Subject subject, long subjectNumber, long fromId, long toId, long messages, long bytes) {}
 
   public record NewKey(Subject subject, String key, KeyState state) {}

@@ -9,12 +9,13 @@ import org.raftbroker.message.Subject;
  * @param next where the next page begins
  * @param isLast whether it reaches the last entry that the replica had applied
  */
-public record JournalPage(List<Run> runs, JournalPosition next, boolean isLast) {
+public record JournalPage(List<Range> ranges, JournalPosition next, boolean isLast) {
   /**
    * Messages of one subject that an entry published one after the other.
    *
    * @param bytes the size of their frames
    * @param position before the first of them
    */
-  public record Run(Subject subject, long fromId, long toId, int bytes, JournalPosition position) {}
+  public record Range(
+      Subject subject, long fromId, long toId, int bytes, JournalPosition position) {}
 }

@@ -90,10 +90,10 @@ public interface ShardReader extends GroupView {
   long lastTimeMillis();
 
   /** Returns the reserved run that contains {@code id}; null if the id was not reserved. */
-  Changes.@Nullable ReservedRun reservedRun(Subject subject, long id);
+  Changes.@Nullable ReservedRange reservedRange(Subject subject, long id);
 
   default boolean isReserved(Subject subject, long id) {
-    return reservedRun(subject, id) != null;
+    return reservedRange(subject, id) != null;
   }
 
   /**
@@ -130,7 +130,7 @@ public interface ShardReader extends GroupView {
    *     messages counts as one
    * @param maxBytes stop after the entry with which the messages' frames reach this many bytes
    */
-  List<BacklogRun> backlog(long afterIndex, long maxMessages, long maxBytes);
+  List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
 
   /** Returns whether anything has expired, or is unreadable after a purge or a limit. */
   boolean hasRemovable(long nowMillis);

@@ -38,12 +38,12 @@ public interface ShardView extends GroupView {
   VersionedMap clusterMap();
 
   /** Returns what is not archived yet of the entries up to {@code upToIndex}, in log order. */
-  List<BacklogRun> backlog(long upToIndex);
+  List<BacklogRange> backlog(long upToIndex);
 
   SubjectSettings settings(Subject subject);
 
   /** Returns a subject's first reserved run that ends at or after an id; null if there is none. */
-  Changes.@Nullable ReservedRun nextReservedRun(Subject subject, long fromId);
+  Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
 
   /** Returns how many of a subject's ids in a range are reserved. */
   long reservedIds(Subject subject, long fromId, long toId);
@@ -58,7 +58,7 @@ public interface ShardView extends GroupView {
    * @param maxMessages stop there; the last run then ends before its subject's first id
    * @param maxBytes stop when the frames add up to this many bytes
    */
-  List<Changes.RemovedRun> unreadable(int maxMessages, long maxBytes);
+  List<Changes.RemovedRange> unreadable(int maxMessages, long maxBytes);
 
   /** Returns up to which id messages may outlive the subject's maximum age; 0 if none do. */
   long agingId(Subject subject);

@@ -158,7 +158,7 @@ public record SubjectState(
   }
 
   /** Returns the state after {@code run}, the next one of the backlog, was archived. */
-  public SubjectState withArchived(BacklogRun run) {
+  public SubjectState withArchived(BacklogRange run) {
     return with(
         stored.with(-run.messages(), -run.bytes()),
         new Archived(

@@ -34,13 +34,13 @@ import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.proto.admin.SubjectId;
-import org.raftbroker.proto.peer.DeadLettersQuestion;
-import org.raftbroker.proto.peer.GetGroupQuestion;
-import org.raftbroker.proto.peer.GroupAnswer;
+import org.raftbroker.proto.peer.DeadLettersQuery;
+import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupCount;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
-import org.raftbroker.proto.peer.ListGroupsQuestion;
+import org.raftbroker.proto.peer.ListGroupsQuery;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -176,10 +176,10 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return leaders
         .ask(
             shard,
-            GroupQuestion.newBuilder()
+            GroupRequest.newBuilder()
                 .setReplace(
                     CommandCodec.toProto(new ReplaceGroup(name, revision, after.orElse(null)))))
-        .thenApply(GroupAnswer::getApplied);
+        .thenApply(GroupResponse::getApplied);
   }
 
   private static CompletableFuture<Void> again(
@@ -257,11 +257,11 @@ public record Groups(Leaders leaders, InstantSource clock) {
             });
   }
 
-  private CompletableFuture<GroupAnswer> page(int shard, String afterName, int limit) {
+  private CompletableFuture<GroupResponse> page(int shard, String afterName, int limit) {
     return leaders.ask(shard, listRequest(afterName, limit));
   }
 
-  private static Stream<Group> groupsIn(GroupAnswer answer) {
+  private static Stream<Group> groupsIn(GroupResponse answer) {
     return answer.getGroupsList().stream().map(state -> Group.of(state.getGroup()));
   }
 
@@ -280,7 +280,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return askAll(() -> listRequest(afterName, limit)).thenApply(Groups::descriptions);
   }
 
-  private static List<GroupDescription> descriptions(List<GroupAnswer> answers) {
+  private static List<GroupDescription> descriptions(List<GroupResponse> answers) {
     Map<Long, List<GroupState>> partsById =
         answers.stream()
             .flatMap(answer -> answer.getGroupsList().stream())
@@ -353,8 +353,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return askAll(
             () ->
                 about(group)
-                    .setDeadLetters(
-                        DeadLettersQuestion.newBuilder().setAfter(after).setLimit(limit)))
+                    .setDeadLetters(DeadLettersQuery.newBuilder().setAfter(after).setLimit(limit)))
         .thenApply(
             answers ->
                 answers.stream()
@@ -378,25 +377,25 @@ public record Groups(Leaders leaders, InstantSource clock) {
             answer -> answer.getDeadLettersList().stream().findFirst().map(GroupFormat::toApi));
   }
 
-  private static GroupQuestion.Builder getRequest(String name, boolean count) {
-    return GroupQuestion.newBuilder()
+  private static GroupRequest.Builder getRequest(String name, boolean count) {
+    return GroupRequest.newBuilder()
         .setGroup(name)
-        .setGet(GetGroupQuestion.newBuilder().setCount(count));
+        .setGet(GetGroupQuery.newBuilder().setCount(count));
   }
 
-  private static GroupQuestion.Builder listRequest(String afterName, int limit) {
-    return GroupQuestion.newBuilder()
-        .setList(ListGroupsQuestion.newBuilder().setAfterName(afterName).setLimit(limit));
+  private static GroupRequest.Builder listRequest(String afterName, int limit) {
+    return GroupRequest.newBuilder()
+        .setList(ListGroupsQuery.newBuilder().setAfterName(afterName).setLimit(limit));
   }
 
-  private static GroupQuestion.Builder about(Group group) {
-    return GroupQuestion.newBuilder().setGroup(group.name()).setGroupId(group.id());
+  private static GroupRequest.Builder about(Group group) {
+    return GroupRequest.newBuilder().setGroup(group.name()).setGroupId(group.id());
   }
 
-  private CompletableFuture<List<GroupAnswer>> askAll(Supplier<GroupQuestion.Builder> question) {
-    List<CompletableFuture<GroupAnswer>> answers =
+  private CompletableFuture<List<GroupResponse>> askAll(Supplier<GroupRequest.Builder> request) {
+    List<CompletableFuture<GroupResponse>> answers =
         IntStream.range(0, leaders.count())
-            .mapToObj(shard -> leaders.ask(shard, question.get()))
+            .mapToObj(shard -> leaders.ask(shard, request.get()))
             .toList();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> answers.stream().map(CompletableFuture::join).toList());

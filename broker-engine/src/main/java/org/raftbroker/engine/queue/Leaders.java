@@ -15,8 +15,8 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
@@ -61,20 +61,20 @@ public record Leaders(
   }
 
   /**
-   * Asks the leader of a shard, and asks again during an election. So a question may take effect
+   * Asks the leader of a shard, and asks again during an election. So a request may take effect
    * twice. Fails with a {@link BrokerException}.
    */
-  CompletableFuture<GroupAnswer> ask(int shard, GroupQuestion.Builder question) {
-    CompletableFuture<GroupAnswer> answer = new CompletableFuture<>();
-    ask(question.setShard(shard).build(), scheduler.nanoTime() + PATIENCE.toNanos(), answer);
+  CompletableFuture<GroupResponse> ask(int shard, GroupRequest.Builder request) {
+    CompletableFuture<GroupResponse> answer = new CompletableFuture<>();
+    ask(request.setShard(shard).build(), scheduler.nanoTime() + PATIENCE.toNanos(), answer);
     return answer;
   }
 
   private void ask(
-      GroupQuestion question, long deadlineNanos, CompletableFuture<GroupAnswer> answer) {
-    String leader = of(question.getShard());
+      GroupRequest request, long deadlineNanos, CompletableFuture<GroupResponse> answer) {
+    String leader = of(request.getShard());
     var unused =
-        askOnce(leader, question)
+        askOnce(leader, request)
             .whenComplete(
                 (found, failure) -> {
                   if (failure == null && !found.hasRefusal()) {
@@ -90,20 +90,20 @@ public record Leaders(
                     return;
                   }
                   if (leader != null) {
-                    doubt(question.getShard(), leader);
+                    doubt(request.getShard(), leader);
                   }
-                  scheduler.schedule(RETRY, () -> ask(question, deadlineNanos, answer));
+                  scheduler.schedule(RETRY, () -> ask(request, deadlineNanos, answer));
                 });
   }
 
-  private CompletableFuture<GroupAnswer> askOnce(@Nullable String leader, GroupQuestion question) {
+  private CompletableFuture<GroupResponse> askOnce(@Nullable String leader, GroupRequest request) {
     if (leader == null) {
       return failedFuture(
           Refusals.noLeader(
-              question.getShard(), "too few of its replicas are up or reachable from this node"));
+              request.getShard(), "too few of its replicas are up or reachable from this node"));
     }
     return leader.equals(selfId)
-        ? own.get(question.getShard()).ask(question)
-        : peers.askLeader(leader, question);
+        ? own.get(request.getShard()).ask(request)
+        : peers.askLeader(leader, request);
   }
 }

@@ -62,7 +62,7 @@ public final class Relay {
   private Scheduler.@Nullable Timer timer;
   private int ticks;
   private int nextLender;
-  private boolean greeted;
+  private boolean sentStatus;
   private boolean draining;
   private boolean leaving;
   private boolean closed;
@@ -107,7 +107,7 @@ public final class Relay {
   public void drain() {
     if (!draining) {
       draining = true;
-      links.forEach(link -> link.send(farewell()));
+      links.forEach(link -> link.send(shutdownRequest()));
     }
   }
 
@@ -115,11 +115,11 @@ public final class Relay {
   public void leave() {
     draining = true;
     leaving = true;
-    links.forEach(link -> link.send(farewell()));
+    links.forEach(link -> link.send(shutdownRequest()));
   }
 
   /** Returns what each new link must repeat. */
-  DispatchRequest farewell() {
+  DispatchRequest shutdownRequest() {
     return DispatchRequest.newBuilder().setDrain(draining).setLeave(leaving).build();
   }
 
@@ -150,13 +150,16 @@ public final class Relay {
 
   /** Passes on a leader's frame, after its link has recorded it. */
   void received(ShardLink link, DispatchResponse frame, List<Result> results) {
-    if (!greeted || frame.getBatchesCount() > 0 || frame.getLostCount() > 0 || !results.isEmpty()) {
+    if (!sentStatus
+        || frame.getBatchesCount() > 0
+        || frame.getLostCount() > 0
+        || !results.isEmpty()) {
       ConsumeResponse.Builder rest = ConsumeResponse.newBuilder().addAllLost(frame.getLostList());
       client.send(
           frame.getBatchesList(),
           results,
-          greeted ? rest.build() : rest.setStatus(status()).build());
-      greeted = true;
+          sentStatus ? rest.build() : rest.setStatus(status()).build());
+      sentStatus = true;
     }
     if (closed) {
       return;
@@ -198,7 +201,7 @@ public final class Relay {
     links.forEach(ShardLink::check);
     if (links.stream().allMatch(ShardLink::isCutOff)) {
       end(Refusals.noLeader(0, "this node reaches none; continue at another node"));
-    } else if (greeted && ++ticks % TICKS_PER_STATUS == 0 && client.isReady()) {
+    } else if (sentStatus && ++ticks % TICKS_PER_STATUS == 0 && client.isReady()) {
       client.send(List.of(), List.of(), ConsumeResponse.newBuilder().setStatus(status()).build());
     }
   }

@@ -95,7 +95,7 @@ final class ShardLink {
             frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
     repeatExtensions();
     sendInFrames(List.copyOf(unanswered));
-    send(relay.farewell());
+    send(relay.shutdownRequest());
   }
 
   /** Asks for the rest of each extension again, because only the leader's memory had it. */

@@ -10,8 +10,8 @@ import org.raftbroker.time.Scheduler;
  * for a disk. Any thread; nothing blocks.
  *
  * <p>They limit the runs of messages that have been read but not sent, over all subscriptions: a
- * read starts when one of the {@link Places} is free. Reads that wait for the archive or for
- * another node have their own places, so they cannot delay reads of the local store.
+ * read starts when one of the {@link Permits} is free. Reads that wait for the archive or for
+ * another node have their own permits, so they cannot delay reads of the local store.
  */
 final class ReadThreads implements AutoCloseable {
   /** More than one, so that a thread can read the next run while an event loop sends. */
@@ -21,22 +21,22 @@ final class ReadThreads implements AutoCloseable {
   final Scheduler threads;
 
   /** For reads that need only this node's store. */
-  final Places here;
+  final Permits here;
 
   /** For reads that wait for the archive or another node. */
-  final Places elsewhere;
+  final Permits elsewhere;
 
   ReadThreads(Scheduler scheduler, int threadCount) {
     threads = scheduler.fork("delivery-read", threadCount);
-    here = new Places(threadCount * RUNS_A_THREAD);
-    elsewhere = new Places(threadCount * RUNS_A_THREAD);
+    here = new Permits(threadCount * RUNS_A_THREAD);
+    elsewhere = new Permits(threadCount * RUNS_A_THREAD);
   }
 
   int runsInMemory() {
     return here.taken() + elsewhere.taken();
   }
 
-  /** Ends the threads. Reads that wait for a place are dropped. */
+  /** Ends the threads. Reads that wait for a permit are dropped. */
   @Override
   public void close() {
     here.close();
@@ -45,11 +45,11 @@ final class ReadThreads implements AutoCloseable {
   }
 
   /**
-   * Places for a fixed number of runs in memory. While a subscription waits for a place, it holds
-   * only its cursor. It waits for one place at a time, so the queue is never longer than the number
-   * of subscriptions.
+   * Permits for a fixed number of runs in memory. While a subscription waits for a permit, it holds
+   * only its cursor. It waits for one permit at a time, so the queue is never longer than the
+   * number of subscriptions.
    */
-  final class Places {
+  final class Permits {
     private final int count;
 
     // Guarded by this.
@@ -57,13 +57,13 @@ final class ReadThreads implements AutoCloseable {
     private int free;
     private boolean closed;
 
-    private Places(int count) {
+    private Permits(int count) {
       this.count = count;
       this.free = count;
     }
 
     /**
-     * Runs a read as soon as a place is free. The caller must call {@link #leave()} exactly once
+     * Runs a read as soon as a permit is free. The caller must call {@link #leave()} exactly once
      * afterwards, unless the read is rejected because the threads are closed.
      */
     synchronized void read(Runnable read) {
@@ -78,7 +78,7 @@ final class ReadThreads implements AutoCloseable {
       free--;
     }
 
-    /** Frees the place, after the run was sent or dropped. */
+    /** Frees the permit, after the run was sent or dropped. */
     synchronized void leave() {
       Runnable next = waiting.poll();
       if (next == null || closed) {

@@ -18,7 +18,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.SubjectBounds;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StoreException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -188,7 +188,7 @@ final class SubscribedSubject implements Feeds.Receiver {
    *     the shard has lost its store and is being rebuilt; waiting would mean to repeat the read
    *     again and again. Also fails if the archive has the messages and does not answer
    */
-  CompletableFuture<MessageRun> read(long fromId, int maxBytes) {
+  CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
     return shard
         .read(subject, fromId, maxBytes, known)

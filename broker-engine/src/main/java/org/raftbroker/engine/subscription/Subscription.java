@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 
 /**
  * One client's stream as a cursor: the subject and the next id. It has no queue. While the
@@ -218,7 +218,7 @@ public final class Subscription {
     long fromId = nextId;
     int maxBytes = readBytes;
     reading = true;
-    ReadThreads.Places here = context.reads().here;
+    ReadThreads.Permits here = context.reads().here;
     try {
       here.read(() -> readWhereItIs(here, fromId, maxBytes));
     } catch (RejectedExecutionException e) {
@@ -227,13 +227,13 @@ public final class Subscription {
   }
 
   /** Runs on a reading thread. Reads the local store, or waits for the archive or another node. */
-  private void readWhereItIs(ReadThreads.Places here, long fromId, int maxBytes) {
+  private void readWhereItIs(ReadThreads.Permits here, long fromId, int maxBytes) {
     if (subject.shard.isStoredHere(subject.subject, fromId)) {
       readRun(here, fromId, maxBytes);
       return;
     }
     here.leave();
-    ReadThreads.Places elsewhere = context.reads().elsewhere;
+    ReadThreads.Permits elsewhere = context.reads().elsewhere;
     try {
       elsewhere.read(() -> readRun(elsewhere, fromId, maxBytes));
     } catch (RejectedExecutionException e) {
@@ -242,12 +242,12 @@ public final class Subscription {
   }
 
   /** Runs on a reading thread. */
-  private void readRun(ReadThreads.Places places, long fromId, int maxBytes) {
-    CompletableFuture<MessageRun> read;
+  private void readRun(ReadThreads.Permits permits, long fromId, int maxBytes) {
+    CompletableFuture<MessageRange> read;
     try {
       read =
           closed.get()
-              ? CompletableFuture.completedFuture(MessageRun.EMPTY)
+              ? CompletableFuture.completedFuture(MessageRange.EMPTY)
               : subject.read(fromId, maxBytes);
     } catch (RuntimeException e) {
       read = CompletableFuture.failedFuture(e);
@@ -256,27 +256,27 @@ public final class Subscription {
         read.whenComplete(
             (run, failure) -> {
               BrokerException refusal = failure == null ? null : subject.refusal(failure);
-              handOver(places, refusal == null ? () -> send(run) : () -> end(refusal));
+              handOver(permits, refusal == null ? () -> send(run) : () -> end(refusal));
             });
   }
 
   /** Runs on the thread that has read. */
-  private void handOver(ReadThreads.Places places, Runnable result) {
+  private void handOver(ReadThreads.Permits permits, Runnable result) {
     boolean accepted =
         onExecutor(
             () -> {
               try {
                 result.run();
               } finally {
-                places.leave();
+                permits.leave();
               }
             });
     if (!accepted) {
-      places.leave();
+      permits.leave();
     }
   }
 
-  private void send(MessageRun read) {
+  private void send(MessageRange read) {
     reading = false;
     Run run = new Run();
     boolean cut = false;

@@ -20,8 +20,8 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.raft.Shards;
 
 class LeadersTest {
@@ -41,12 +41,12 @@ class LeadersTest {
         .isEqualTo(reason);
   }
 
-  private GroupAnswer askLeaderThatRefusesOnce(Reason reason) {
+  private GroupResponse askLeaderThatRefusesOnce(Reason reason) {
     try (LeaderOfOne n1 = new LeaderOfOne(directory, 1 << 20);
         Dispatchers own = new Dispatchers(List.of(n1.shard), n1, n1.timer, 1 << 20)) {
       Shards shards = new Shards(List.of(n1.shard));
       return new Leaders("n2", shards, own, new RefusesOnce(reason), n1.timer)
-          .ask(0, GroupQuestion.newBuilder())
+          .ask(0, GroupRequest.newBuilder())
           .join();
     }
   }
@@ -60,8 +60,8 @@ class LeadersTest {
     }
 
     @Override
-    public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
-      GroupAnswer.Builder answer = GroupAnswer.newBuilder();
+    public CompletableFuture<GroupResponse> askLeader(String memberId, GroupRequest request) {
+      GroupResponse.Builder answer = GroupResponse.newBuilder();
       return completedFuture(
           hasRefused.getAndSet(true)
               ? answer.build()

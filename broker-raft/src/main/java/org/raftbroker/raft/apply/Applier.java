@@ -35,12 +35,12 @@ import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.NewKey;
-import org.raftbroker.storage.Changes.RemovedRun;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.RemovedRange;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
@@ -77,7 +77,7 @@ public final class Applier {
 
   private final Map<Subject, SubjectState> subjects = new LinkedHashMap<>();
   private final List<StoredMessage> messages = new ArrayList<>();
-  private final Map<RunStart, ReservedRun> reserved = new LinkedHashMap<>();
+  private final Map<RangeStart, ReservedRange> reserved = new LinkedHashMap<>();
   private final Map<Long, OriginState> origins = new LinkedHashMap<>();
   private final Set<Long> forgottenOrigins = new LinkedHashSet<>();
   private final Map<KeyName, NewKey> keys = new LinkedHashMap<>();
@@ -88,7 +88,7 @@ public final class Applier {
   private final Map<Subject, SubjectSettings> newSettings = new LinkedHashMap<>();
   private final SubjectLimits limits;
   private final Set<Subject> removals = new LinkedHashSet<>();
-  private final List<RemovedRun> removed = new ArrayList<>();
+  private final List<RemovedRange> removed = new ArrayList<>();
   private final Map<Subject, Long> aging = new LinkedHashMap<>();
   private final GroupRules groups;
   private long lastSubjectNumber;
@@ -312,7 +312,7 @@ public final class Applier {
     long reservedFrom = state.head().reservedFrom();
     long from = reservedFrom == 0 ? state.lastId() + 1 : reservedFrom;
     long to = Math.addExact(state.lastId(), reserve.count());
-    add(new ReservedRun(subject, from, to));
+    add(new ReservedRange(subject, from, to));
     subjects.put(subject, state.withReserved(from, to));
     backlog.addReserved(subject, state, to);
     return answer(to);
@@ -341,7 +341,7 @@ public final class Applier {
   private void removeUnreadable(int maxMessages) {
     Map<Long, List<ExpiringMessage>> expiredByNumber =
         expiredMessages.stream().collect(Collectors.groupingBy(ExpiringMessage::subjectNumber));
-    for (RemovedRun run : view.unreadable(maxMessages, MAX_REMOVED_BYTES)) {
+    for (RemovedRange run : view.unreadable(maxMessages, MAX_REMOVED_BYTES)) {
       long messages = run.messages();
       long bytes = run.bytes();
       for (ExpiringMessage message : expiredByNumber.getOrDefault(run.subjectNumber(), List.of())) {
@@ -428,7 +428,7 @@ public final class Applier {
     long toId = Math.min(mark.upToId(), state.firstId() - 1);
     if (toId >= fromId) {
       subjects.put(mark.subject(), state.removedUpTo(toId));
-      removed.add(new RemovedRun(mark.subject(), state.number(), fromId, toId, 0, 0));
+      removed.add(new RemovedRange(mark.subject(), state.number(), fromId, toId, 0, 0));
       removals.add(mark.subject());
     }
     return Outcome.NO_IDS;
@@ -439,11 +439,11 @@ public final class Applier {
   }
 
   /** Adds a run, or replaces its shorter form. */
-  private void add(ReservedRun run) {
-    reserved.put(new RunStart(run.subject(), run.fromId()), run);
+  private void add(ReservedRange run) {
+    reserved.put(new RangeStart(run.subject(), run.fromId()), run);
   }
 
-  private List<ReservedRun> newRuns(Subject subject) {
+  private List<ReservedRange> newRuns(Subject subject) {
     return reserved.values().stream().filter(run -> run.subject().equals(subject)).toList();
   }
 
@@ -473,7 +473,7 @@ public final class Applier {
     long reservedFrom = adopted.continued() ? before.head().reservedFrom() : 0;
     long messages =
         adopted.continued() ? before.kept().messages() : known.lastId() - known.firstId() + 1;
-    for (ReservedRun run : adopted.reserved()) {
+    for (ReservedRange run : adopted.reserved()) {
       add(run);
       reservedFrom = run.toId() == known.lastId() ? run.fromId() : reservedFrom;
       messages -= Math.max(0, run.toId() - Math.max(run.fromId(), known.firstId()) + 1);
@@ -502,7 +502,7 @@ public final class Applier {
   }
 
   private Outcome markArchived(MarkArchived mark) {
-    for (BacklogRun run : backlog.archivedUpTo(mark.upToIndex())) {
+    for (BacklogRange run : backlog.archivedUpTo(mark.upToIndex())) {
       subjects.put(run.subject(), subject(run.subject()).withArchived(run));
     }
     return Outcome.NO_IDS;
@@ -527,5 +527,5 @@ public final class Applier {
 
   private record KeyName(Subject subject, String key) {}
 
-  private record RunStart(Subject subject, long fromId) {}
+  private record RangeStart(Subject subject, long fromId) {}
 }

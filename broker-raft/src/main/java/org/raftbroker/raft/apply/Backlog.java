@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
@@ -13,8 +13,8 @@ import org.raftbroker.storage.SubjectState;
 final class Backlog {
   private final ShardView view;
   private final long logIndex;
-  private final List<BacklogRun> added = new ArrayList<>();
-  final List<BacklogRun> archived = new ArrayList<>(); // these leave the backlog
+  private final List<BacklogRange> added = new ArrayList<>();
+  final List<BacklogRange> archived = new ArrayList<>(); // these leave the backlog
   private ArchiveState state;
 
   Backlog(ShardView view, long logIndex) {
@@ -32,31 +32,31 @@ final class Backlog {
   }
 
   /** Returns what the entry adds, in as few runs as possible. */
-  List<BacklogRun> added() {
-    return BacklogRun.joined(added);
+  List<BacklogRange> added() {
+    return BacklogRange.joined(added);
   }
 
   void addMessage(Subject subject, SubjectState before, long id, int frameBytes) {
     if (isOpen()) {
-      add(new BacklogRun(logIndex, subject, before.number(), id, id, 1, frameBytes));
+      add(new BacklogRange(logIndex, subject, before.number(), id, id, 1, frameBytes));
     }
   }
 
   void addReserved(Subject subject, SubjectState before, long toId) {
     if (isOpen()) {
       long fromId = before.lastId() + 1;
-      add(new BacklogRun(logIndex, subject, before.number(), fromId, toId, 0, 0));
+      add(new BacklogRange(logIndex, subject, before.number(), fromId, toId, 0, 0));
     }
   }
 
   /** Adds a subject without messages, so that the catalog stores its changed state. */
   void addSubject(Subject subject, SubjectState after) {
     if (isOpen()) {
-      add(new BacklogRun(logIndex, subject, after.number(), 0, -1, 0, 0));
+      add(new BacklogRange(logIndex, subject, after.number(), 0, -1, 0, 0));
     }
   }
 
-  private void add(BacklogRun run) {
+  private void add(BacklogRange run) {
     state = state.with(run);
     added.add(run);
   }
@@ -79,16 +79,16 @@ final class Backlog {
   }
 
   /** Removes the runs up to an index and returns them; returns none if they were removed before. */
-  List<BacklogRun> archivedUpTo(long upToIndex) {
+  List<BacklogRange> archivedUpTo(long upToIndex) {
     boolean isNew = upToIndex > state.archivedIndex() && upToIndex < logIndex;
     if (!isOpen() || !isNew) {
       return List.of(); // a leader that was replaced may repeat a step
     }
-    List<BacklogRun> runs =
+    List<BacklogRange> runs =
         view.backlog(upToIndex).stream()
             .filter(run -> run.logIndex() > state.archivedIndex())
             .toList();
-    for (BacklogRun run : runs) {
+    for (BacklogRange run : runs) {
       state = state.without(run);
     }
     archived.addAll(runs);

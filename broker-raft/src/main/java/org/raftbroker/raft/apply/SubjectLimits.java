@@ -8,7 +8,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Changes.SizeMark;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
@@ -22,7 +22,7 @@ final class SubjectLimits {
   static final long MARK_BYTES = 64 * 1024;
 
   private final ShardView view;
-  private final Function<Subject, List<ReservedRun>> newRuns;
+  private final Function<Subject, List<ReservedRange>> newRuns;
 
   // What the entry sets, and the subjects whose first id it moves.
   final List<SizeMark> marks = new ArrayList<>();
@@ -31,7 +31,7 @@ final class SubjectLimits {
   /**
    * @param newRuns returns the runs of a subject that the entry has reserved or extended so far
    */
-  SubjectLimits(ShardView view, Function<Subject, List<ReservedRun>> newRuns) {
+  SubjectLimits(ShardView view, Function<Subject, List<ReservedRange>> newRuns) {
     this.view = view;
     this.newRuns = newRuns;
   }
@@ -92,7 +92,7 @@ final class SubjectLimits {
     long id = fromId;
     long left = messages;
     while (true) {
-      ReservedRun run = nextReservedRun(subject, id);
+      ReservedRange run = nextReservedRun(subject, id);
       long before = run == null ? left : Math.max(0, run.fromId() - id);
       if (run == null || before >= left) {
         return id + left;
@@ -114,9 +114,9 @@ final class SubjectLimits {
   }
 
   /** Does what {@link ShardView#nextReservedRun} does, with what this entry has reserved. */
-  private @Nullable ReservedRun nextReservedRun(Subject subject, long fromId) {
-    ReservedRun first = view.nextReservedRun(subject, fromId);
-    for (ReservedRun run : newRuns.apply(subject)) {
+  private @Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
+    ReservedRange first = view.nextReservedRun(subject, fromId);
+    for (ReservedRange run : newRuns.apply(subject)) {
       boolean isNearer = first == null || run.fromId() <= first.fromId();
       if (run.toId() >= fromId && isNearer) {
         first = run;
@@ -130,7 +130,7 @@ final class SubjectLimits {
     SubjectState before = view.subject(subject);
     long headBefore = before == null ? 0 : before.lastId();
     long ids = view.reservedIds(subject, fromId, Math.min(toId, headBefore));
-    for (ReservedRun run : newRuns.apply(subject)) {
+    for (ReservedRange run : newRuns.apply(subject)) {
       // A run that grew in this entry began earlier; the view has already counted its first part.
       long newFrom = Math.max(Math.max(run.fromId(), headBefore + 1), fromId);
       ids += Math.max(0, Math.min(run.toId(), toId) - newFrom + 1);

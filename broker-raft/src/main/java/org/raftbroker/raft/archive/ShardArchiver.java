@@ -22,11 +22,11 @@ import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
@@ -87,7 +87,7 @@ final class ShardArchiver {
   private record Written(
       long afterIndex,
       long upToIndex,
-      List<BacklogRun> runs,
+      List<BacklogRange> runs,
       Map<Subject, LastMessage> lastMessages,
       int messages,
       long bytes,
@@ -142,15 +142,15 @@ final class ShardArchiver {
       return Result.IDLE;
     }
     long afterIndex = last == null ? archivedIndex : last.upToIndex;
-    List<BacklogRun> runs =
+    List<BacklogRange> runs =
         reader.backlog(afterIndex, config.maxStepMessages(), config.maxStepBytes());
     if (runs.isEmpty()) {
       return Result.IDLE;
     }
     long startNanos = System.nanoTime();
-    List<BacklogRun> joined = BacklogRun.joined(runs);
+    List<BacklogRange> joined = BacklogRange.joined(runs);
     List<StoredMessage> messages = new ArrayList<>();
-    for (BacklogRun run : joined) {
+    for (BacklogRange run : joined) {
       if (run.messages() > 0 && !read(run, messages)) {
         return Result.MORE;
       }
@@ -161,7 +161,7 @@ final class ShardArchiver {
                 messages.stream().filter(this::isKept).toList(), clockMillis.getAsLong()));
     Map<Subject, LastMessage> lastMessages = new HashMap<>();
     messages.forEach(message -> lastMessages.put(message.subject(), LastMessage.of(message)));
-    long bytes = runs.stream().mapToLong(BacklogRun::bytes).sum();
+    long bytes = runs.stream().mapToLong(BacklogRange::bytes).sum();
     written.add(
         new Written(
             afterIndex,
@@ -235,7 +235,7 @@ final class ShardArchiver {
   }
 
   /** Reads the messages of a run; returns false if another leader has moved them meanwhile. */
-  private boolean read(BacklogRun run, List<StoredMessage> messages) {
+  private boolean read(BacklogRange run, List<StoredMessage> messages) {
     long nextId = run.fromId();
     long bytesLeft = run.bytes();
     while (nextId <= run.toId()) {
@@ -275,9 +275,9 @@ final class ShardArchiver {
   }
 
   private ArchiveStep recorded(ArchiveState state, Written step) {
-    Map<Subject, List<BacklogRun>> runsBySubject = new LinkedHashMap<>();
-    List<ReservedRun> reserved = new ArrayList<>();
-    for (BacklogRun run : step.runs) {
+    Map<Subject, List<BacklogRange>> runsBySubject = new LinkedHashMap<>();
+    List<ReservedRange> reserved = new ArrayList<>();
+    for (BacklogRange run : step.runs) {
       runsBySubject.computeIfAbsent(run.subject(), s -> new ArrayList<>()).add(run);
       if (run.isReserved()) {
         reserved.add(reservedUpTo(run));
@@ -298,7 +298,7 @@ final class ShardArchiver {
 
   /** Returns a subject as it is after these runs were archived. */
   private ArchivedSubject archived(
-      Subject subject, List<BacklogRun> runs, @Nullable LastMessage last) {
+      Subject subject, List<BacklogRange> runs, @Nullable LastMessage last) {
     SubjectState before = reader.subject(subject);
     if (before == null) {
       throw new IllegalStateException(
@@ -307,20 +307,20 @@ final class ShardArchiver {
     return new ArchivedSubject(
         subject,
         before.lastId(),
-        runs.stream().mapToLong(BacklogRun::toId).reduce(before.archivedId(), Math::max),
+        runs.stream().mapToLong(BacklogRange::toId).reduce(before.archivedId(), Math::max),
         last == null ? 0 : last.id(),
         last == null ? 0 : last.checksum(),
-        before.archived().messages() + runs.stream().mapToLong(BacklogRun::messages).sum(),
-        before.archived().bytes() + runs.stream().mapToLong(BacklogRun::bytes).sum(),
+        before.archived().messages() + runs.stream().mapToLong(BacklogRange::messages).sum(),
+        before.archived().bytes() + runs.stream().mapToLong(BacklogRange::bytes).sum(),
         before.firstId(),
         before.createdAtMillis(),
         reader.settings(subject));
   }
 
   /** Returns the whole reserved run whose newest part is this one, so that it stays one row. */
-  private ReservedRun reservedUpTo(BacklogRun run) {
-    ReservedRun whole = reader.reservedRun(run.subject(), run.fromId());
-    return new ReservedRun(
+  private ReservedRange reservedUpTo(BacklogRange run) {
+    ReservedRange whole = reader.reservedRange(run.subject(), run.fromId());
+    return new ReservedRange(
         run.subject(), whole == null ? run.fromId() : whole.fromId(), run.toId());
   }
 }

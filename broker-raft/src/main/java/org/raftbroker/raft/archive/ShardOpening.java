@@ -16,7 +16,7 @@ import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -101,7 +101,7 @@ record ShardOpening(ReplicatedShard shard, Catalog catalog, boolean recover) {
       if (page.isEmpty()) {
         return adopted;
       }
-      Map<Subject, List<ReservedRun>> reserved =
+      Map<Subject, List<ReservedRange>> reserved =
           catalog.reserved(page.stream().map(ArchivedSubject::subject).toList());
       for (AdoptSubjects entry : entries(incarnation, page, reserved)) {
         Proposals.propose(shard, entry);
@@ -122,12 +122,12 @@ record ShardOpening(ReplicatedShard shard, Catalog catalog, boolean recover) {
   static List<AdoptSubjects> entries(
       Incarnation incarnation,
       List<ArchivedSubject> subjects,
-      Map<Subject, List<ReservedRun>> reserved) {
+      Map<Subject, List<ReservedRange>> reserved) {
     List<AdoptSubjects> entries = new ArrayList<>();
     List<AdoptedSubject> entry = new ArrayList<>();
     int runsInEntry = 0;
     for (ArchivedSubject known : subjects) {
-      List<ReservedRun> runs = reserved.getOrDefault(known.subject(), List.of());
+      List<ReservedRange> runs = reserved.getOrDefault(known.subject(), List.of());
       int from = 0;
       do {
         int to = Math.min(runs.size(), from + MAX_RUNS - runsInEntry);

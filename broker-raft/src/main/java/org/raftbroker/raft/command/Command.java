@@ -9,7 +9,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 
 /** A change to one shard; every replica applies the commands of the Raft log in the same order. */
@@ -175,7 +175,7 @@ public sealed interface Command {
    * @param continued whether this only adds {@code reserved} to a subject that was adopted before:
    *     a subject can have more runs than one log entry can hold
    */
-  record AdoptedSubject(ArchivedSubject known, List<ReservedRun> reserved, boolean continued) {
+  record AdoptedSubject(ArchivedSubject known, List<ReservedRange> reserved, boolean continued) {
     public AdoptedSubject {
       reserved = List.copyOf(reserved);
     }

@@ -22,7 +22,7 @@ import org.raftbroker.proto.log.LogAdoptSubjects;
 import org.raftbroker.proto.log.LogAdoptedSubject;
 import org.raftbroker.proto.log.LogAppendBatch;
 import org.raftbroker.proto.log.LogEntry;
-import org.raftbroker.proto.log.LogIdRun;
+import org.raftbroker.proto.log.LogIdRange;
 import org.raftbroker.proto.log.LogMessage;
 import org.raftbroker.proto.log.LogOutcome;
 import org.raftbroker.proto.log.LogOutcomes;
@@ -49,7 +49,7 @@ import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 
@@ -321,8 +321,8 @@ public final class CommandCodec {
               .setCreatedAtMillis(known.createdAtMillis())
               .setSettings(toProto(known.settings()))
               .setContinued(adopted.continued());
-      for (ReservedRun run : adopted.reserved()) {
-        subject.addReserved(LogIdRun.newBuilder().setFromId(run.fromId()).setToId(run.toId()));
+      for (ReservedRange run : adopted.reserved()) {
+        subject.addReserved(LogIdRange.newBuilder().setFromId(run.fromId()).setToId(run.toId()));
       }
       proto.addSubjects(subject);
     }
@@ -349,7 +349,7 @@ public final class CommandCodec {
                   subject.getCreatedAtMillis(),
                   settings(known(subject.getSettings())).appliedTo(SubjectSettings.DEFAULT)),
               subject.getReservedList().stream()
-                  .map(run -> new ReservedRun(name, run.getFromId(), run.getToId()))
+                  .map(run -> new ReservedRange(name, run.getFromId(), run.getToId()))
                   .toList(),
               subject.getContinued()));
     }

@@ -14,7 +14,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
@@ -71,8 +71,8 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
-  public Changes.@Nullable ReservedRun reservedRun(Subject subject, long id) {
-    return read(reader -> reader.reservedRun(subject, id));
+  public Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
+    return read(reader -> reader.reservedRange(subject, id));
   }
 
   @Override
@@ -91,7 +91,7 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
-  public List<BacklogRun> backlog(long afterIndex, long maxMessages, long maxBytes) {
+  public List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes) {
     return read(reader -> reader.backlog(afterIndex, maxMessages, maxBytes));
   }
 

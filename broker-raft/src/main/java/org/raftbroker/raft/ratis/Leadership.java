@@ -187,7 +187,7 @@ final class Leadership {
       var unused =
           peers
               .replica(memberId, replica.number)
-              .standing()
+              .raftState()
               .get(REACH_MILLIS, TimeUnit.MILLISECONDS);
       return true;
     } catch (ExecutionException | TimeoutException | RuntimeException e) {

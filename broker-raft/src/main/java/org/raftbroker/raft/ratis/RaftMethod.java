@@ -10,7 +10,7 @@ enum RaftMethod {
   INSTALL(2),
   VOTE(3),
   /** Makes a follower a candidate at once, because the leader hands over. */
-  STAND(4),
+  TIMEOUT_NOW(4),
   /** Asks for the voters of a group; only its leader answers. */
   DESCRIBE(5),
   /** Changes the voters of a group. */

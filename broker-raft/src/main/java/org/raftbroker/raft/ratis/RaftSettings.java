@@ -75,7 +75,8 @@ final class RaftSettings {
     int bufferBytes = MAX_ENTRY_BYTES + FRAME_BYTES;
     Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(bufferBytes));
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf(bufferBytes + FRAME_BYTES));
-    // RaftAnswers keeps requests in order; Ratis would change threads twice for each to do so.
+    // RaftRequestHandler keeps requests in order; Ratis would change threads twice for each to do
+    // so.
     Log.setAppendEntriesComposeEnabled(properties, false);
     Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.valueOf(SNAPSHOT_CHUNK_BYTES));
     Log.setQueueByteLimit(properties, SizeInBytes.valueOf(2L * bufferBytes));

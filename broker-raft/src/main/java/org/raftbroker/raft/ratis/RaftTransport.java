@@ -130,7 +130,7 @@ final class RaftTransport implements RaftServerRpc {
   public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
       throws IOException {
     return StartLeaderElectionReplyProto.parseFrom(
-        ask(request.getServerRequest(), RaftMethod.STAND, request));
+        ask(request.getServerRequest(), RaftMethod.TIMEOUT_NOW, request));
   }
 
   private byte[] ask(RaftRpcRequestProto header, RaftMethod method, MessageLite request)

@@ -15,8 +15,8 @@ import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicatedLog;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
@@ -71,7 +71,7 @@ final class RatisLog implements ReplicatedLog {
    * same, so does the leader, and the voters are those that this leader has set.
    */
   @Override
-  public Standing standing() {
+  public RaftState raftState() {
     RaftServer.Division division = replica.group.running();
     if (division == null || !replica.isIntact()) {
       throw new BrokerException(
@@ -84,7 +84,7 @@ final class RatisLog implements ReplicatedLog {
     long committed = division.getRaftLog().getLastCommittedIndex();
     RaftConfiguration voters = division.getRaftConf();
     long termSince = info.getCurrentTerm();
-    return new Standing(
+    return new RaftState(
         termSince,
         leads && termSince == term,
         committed,

@@ -129,7 +129,7 @@ public final class RatisNode implements AutoCloseable {
             archive,
             directory);
     for (int number = 0; number < settings.shards; number++) {
-      ShardGroup group = new ShardGroup(settings.cluster, number, server);
+      RaftGroupHandle group = new RaftGroupHandle(settings.cluster, number, server);
       int shard = number;
       Voters voters = new Voters(group.id, calls, () -> likelyReplicas(shard));
       RatisReplica replica =
@@ -189,7 +189,7 @@ public final class RatisNode implements AutoCloseable {
             new InetSocketAddress(settings.bindHost, settings.bindPort),
             calls,
             raft ->
-                new RaftAnswers(
+                new RaftRequestHandler(
                     raft,
                     pace,
                     group -> has(group, replica -> replica.group.isStarted()),

@@ -32,7 +32,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   private static final Logger logger = LoggerFactory.getLogger(RatisReplica.class);
 
   final int number;
-  final ShardGroup group;
+  final RaftGroupHandle group;
   final Voters voters;
   private final DataDirectory data;
   final RocksStores stores;
@@ -58,7 +58,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   private volatile Quarantine.@Nullable Mark arrival;
 
   RatisReplica(
-      ShardGroup group,
+      RaftGroupHandle group,
       Voters voters,
       DataDirectory data,
       BootstrapRecord bootstrap,
@@ -252,7 +252,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /** Returns whether this replica waits for {@link Arrival}. */
+  /** Returns whether this replica waits for {@link ReplicaRecovery}. */
   boolean isQuarantined() throws IOException {
     return quarantine.mark() != null;
   }
@@ -407,7 +407,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   /** Waits until the store has an entry; returns false if that takes longer than {@code millis}. */
   boolean awaitApplied(long index, long millis) {
-    return ShardGroup.await(() -> appliedIndex() >= index, millis);
+    return RaftGroupHandle.await(() -> appliedIndex() >= index, millis);
   }
 
   private ReplicaStatus.Role role(@Nullable String why, @Nullable DivisionInfo running) {

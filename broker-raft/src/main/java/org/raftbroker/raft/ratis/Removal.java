@@ -33,7 +33,7 @@ final class Removal {
   /** Counts what an entry has added and removed. Runs on the apply thread. */
   void onApplied(Changes changes) {
     long removed = (long) changes.expiredMessages().size() + changes.expiredKeys().size();
-    for (Changes.RemovedRun run : changes.retention().removed()) {
+    for (Changes.RemovedRange run : changes.retention().removed()) {
       removed += 1 + Math.max(run.messages(), run.bytes() / BYTES_PER_ROW);
     }
     removedRows.addAndGet(removed);

@@ -84,7 +84,7 @@ final class ReplicaMoves {
     ClusterMap map = wanted.get();
     boolean wantedHere = map == null || map.isPlacedOn(shard, self.toString());
     if (replica.isQuarantined()) {
-      new Arrival(replica, self).goOn(map == null ? List.of() : map.placement(shard));
+      new ReplicaRecovery(replica, self).goOn(map == null ? List.of() : map.placement(shard));
     } else if (replica.isOutOfService()) {
       recover(shard, replica);
     } else if (map == null || replica.isBootstrapping()) {
@@ -94,7 +94,7 @@ final class ReplicaMoves {
       return;
     } else if (wantedHere && !replica.isHere()) {
       replica.arrive();
-      new Arrival(replica, self).goOn(map.placement(shard));
+      new ReplicaRecovery(replica, self).goOn(map.placement(shard));
     } else if (replica.log.leads()) {
       if (wantedHere) {
         removeUnwanted(shard, replica, map);

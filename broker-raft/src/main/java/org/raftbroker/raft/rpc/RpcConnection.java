@@ -26,7 +26,7 @@ public final class RpcConnection implements AutoCloseable {
   private static final int CONNECT_MILLIS = 2_000;
 
   /** A node that is still working on an answer reports this several times within this time. */
-  private static final int MAX_SILENCE_MILLIS = 4 * RpcServer.PULSE_MILLIS;
+  private static final int MAX_SILENCE_MILLIS = 4 * RpcServer.KEEPALIVE_MILLIS;
 
   /** A request has at most some megabytes. */
   private static final int MAX_WRITE_SECONDS = 30;
@@ -51,7 +51,7 @@ public final class RpcConnection implements AutoCloseable {
   public static RpcConnection open(String id, String address, NodeCredentials credentials)
       throws IOException {
     int colon = address.lastIndexOf(':');
-    ProvenSocket socket = new ProvenSocket(credentials);
+    AuthenticatedSocket socket = new AuthenticatedSocket(credentials);
     try {
 
       socket.connect(

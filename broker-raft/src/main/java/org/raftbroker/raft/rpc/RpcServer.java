@@ -22,12 +22,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Answers calls of other nodes, with one thread for each connection. While an answer takes long, it
- * sends a pulse every half second, so that the caller can tell a slow disk from a dead node.
+ * sends a keepalive every half second, so that the caller can tell a slow disk from a dead node.
  */
 public final class RpcServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
 
-  static final int PULSE_MILLIS = 500;
+  static final int KEEPALIVE_MILLIS = 500;
   private static final int BACKLOG = 256;
 
   // Kinds of frames that the server sends.
@@ -40,7 +40,7 @@ public final class RpcServer implements AutoCloseable {
   private final Answers answers;
   private final int maxRequestBytes;
   private final ExecutorService threads;
-  private final ScheduledExecutorService pulse;
+  private final ScheduledExecutorService keepalive;
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private volatile @Nullable ServerSocket socket;
 
@@ -64,7 +64,8 @@ public final class RpcServer implements AutoCloseable {
     this.answers = answers;
     this.maxRequestBytes = maxRequestBytes;
     this.threads = Executors.newCachedThreadPool(task -> daemon(task, "rpc"));
-    this.pulse = Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "rpc-pulse"));
+    this.keepalive =
+        Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "rpc-keepalive"));
   }
 
   static Thread daemon(Runnable task, String name) {
@@ -75,20 +76,20 @@ public final class RpcServer implements AutoCloseable {
 
   /** Opens the port; fails if it is in use. */
   public void start() throws IOException {
-    ProvenServerSocket opened = new ProvenServerSocket(credentials);
+    AuthenticatedServerSocket opened = new AuthenticatedServerSocket(credentials);
     socket = opened;
     opened.setReuseAddress(true);
     opened.bind(address, BACKLOG);
     threads.execute(() -> acceptAll(opened));
     var unused =
-        pulse.scheduleWithFixedDelay(
-            () -> connections.forEach(Connection::pulse),
-            PULSE_MILLIS,
-            PULSE_MILLIS,
+        keepalive.scheduleWithFixedDelay(
+            () -> connections.forEach(Connection::keepalive),
+            KEEPALIVE_MILLIS,
+            KEEPALIVE_MILLIS,
             TimeUnit.MILLISECONDS);
   }
 
-  private void acceptAll(ProvenServerSocket socket) {
+  private void acceptAll(AuthenticatedServerSocket socket) {
     while (!socket.isClosed()) {
       try {
         Connection connection = new Connection(socket.accept());
@@ -103,7 +104,7 @@ public final class RpcServer implements AutoCloseable {
   }
 
   private final class Connection implements Runnable {
-    private final ProvenSocket peer;
+    private final AuthenticatedSocket peer;
     private final DataInputStream in;
 
     // Guarded by itself.
@@ -112,7 +113,7 @@ public final class RpcServer implements AutoCloseable {
     // When the current call arrived; 0 without one.
     private volatile long busySinceNanos;
 
-    Connection(ProvenSocket peer) throws IOException {
+    Connection(AuthenticatedSocket peer) throws IOException {
       this.peer = peer;
 
       peer.setKeepAlive(true); // a machine that has vanished does not close its connections
@@ -170,11 +171,11 @@ public final class RpcServer implements AutoCloseable {
       }
     }
 
-    /** Sends a pulse. The caller skips one that arrives late, after the answer. */
-    void pulse() {
+    /** Sends a keepalive. The caller skips one that arrives late, after the answer. */
+    void keepalive() {
       long since = busySinceNanos;
       if (since != 0
-          && System.nanoTime() - since > TimeUnit.MILLISECONDS.toNanos(PULSE_MILLIS) / 2) {
+          && System.nanoTime() - since > TimeUnit.MILLISECONDS.toNanos(KEEPALIVE_MILLIS) / 2) {
         try {
           write(PULSE, new byte[0]);
         } catch (IOException e) {
@@ -187,7 +188,7 @@ public final class RpcServer implements AutoCloseable {
   /** Closes all connections. Answers in progress are lost. */
   @Override
   public void close() throws IOException {
-    pulse.shutdownNow();
+    keepalive.shutdownNow();
     ServerSocket opened = socket;
     if (opened != null) {
       opened.close();

@@ -53,10 +53,10 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
@@ -203,7 +203,7 @@ final class ApplierTest {
     apply(1, append(message(ORDERS, "a")));
     assertThat(apply(2, new ReserveIds(ORDERS, 3))).isEqualTo(ids(4));
     Applied applied = applyEntry(3, unremembered(new ReserveIds(ORDERS, 2)));
-    assertThat(applied.changes().reserved()).containsExactly(new ReservedRun(ORDERS, 2, 6));
+    assertThat(applied.changes().reserved()).containsExactly(new ReservedRange(ORDERS, 2, 6));
 
     Applied split =
         applyEntry(
@@ -214,7 +214,7 @@ final class ApplierTest {
             unremembered(new ReserveIds(ORDERS, 1)));
 
     assertThat(split.changes().reserved())
-        .containsExactly(new ReservedRun(ORDERS, 2, 8), new ReservedRun(ORDERS, 10, 10));
+        .containsExactly(new ReservedRange(ORDERS, 2, 8), new ReservedRange(ORDERS, 10, 10));
     assertThat(apply(5, append(message(ORDERS, "c")))).isEqualTo(ids(11));
   }
 
@@ -429,7 +429,7 @@ final class ApplierTest {
     assertThat(store.reader().archivedId(INVOICES)).isEqualTo(1);
     assertThat(store.reader().isReserved(ORDERS, 4)).isTrue();
     assertThat(store.reader().backlog(-1, 100, 10_000))
-        .extracting(BacklogRun::logIndex, BacklogRun::fromId, BacklogRun::toId)
+        .extracting(BacklogRange::logIndex, BacklogRange::fromId, BacklogRange::toId)
         .containsExactly(tuple(3L, 5L, 5L));
     assertThat(store.reader().archive())
         .extracting(
@@ -458,7 +458,7 @@ final class ApplierTest {
   void aLogGoesOnFromTheSubjectsThatItAdopts() {
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 120, 120, 17, 99, 15, 1_500, 1, 1, SubjectSettings.DEFAULT);
-    ReservedRun skipped = new ReservedRun(ORDERS, 21, 120);
+    ReservedRange skipped = new ReservedRange(ORDERS, 21, 120);
     Command adopt =
         new AdoptSubjects(
             new Incarnation(2, 7), List.of(new AdoptedSubject(known, List.of(skipped), false)));
@@ -473,7 +473,8 @@ final class ApplierTest {
     assertThat(MessageFrame.previousId(frame)).isEqualTo(17);
     assertThat(MessageFrame.checksum(frame))
         .isEqualTo(MessageFrame.checksum(99, 122, ByteString.copyFromUtf8("a")));
-    assertThat(store.reader().reservedRun(ORDERS, 50)).isEqualTo(new ReservedRun(ORDERS, 21, 121));
+    assertThat(store.reader().reservedRange(ORDERS, 50))
+        .isEqualTo(new ReservedRange(ORDERS, 21, 121));
     assertThat(store.reader().archivedId(ORDERS)).isEqualTo(120);
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
@@ -486,11 +487,11 @@ final class ApplierTest {
   void aSubjectWithManyReservedRunsIsAdoptedInSeveralEntries() {
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 9, 9, 8, 99, 5, 1_500, 1, 1, SubjectSettings.DEFAULT);
-    List<ReservedRun> runs =
+    List<ReservedRange> runs =
         List.of(
-            new ReservedRun(ORDERS, 2, 3),
-            new ReservedRun(ORDERS, 6, 6),
-            new ReservedRun(ORDERS, 9, 9));
+            new ReservedRange(ORDERS, 2, 3),
+            new ReservedRange(ORDERS, 6, 6),
+            new ReservedRange(ORDERS, 9, 9));
 
     for (int time : List.of(1, 5)) { // another leader starts again
       apply(time, adopt(new AdoptedSubject(known, runs.subList(0, 1), false)));
@@ -501,8 +502,8 @@ final class ApplierTest {
     assertThat(store.view().subject(ORDERS))
         .extracting(s -> s.kept().messages(), s -> s.head().reservedFrom())
         .containsExactly(5L, 9L);
-    assertThat(store.reader().reservedRun(ORDERS, 3)).isEqualTo(runs.get(0));
-    assertThat(store.reader().reservedRun(ORDERS, 6)).isEqualTo(runs.get(1));
+    assertThat(store.reader().reservedRange(ORDERS, 3)).isEqualTo(runs.get(0));
+    assertThat(store.reader().reservedRange(ORDERS, 6)).isEqualTo(runs.get(1));
   }
 
   private static Command adopt(AdoptedSubject subject) {
@@ -623,7 +624,7 @@ final class ApplierTest {
     SubjectSettings tenMessages = new SubjectSettings(0, 0, 10, 0, 0);
     ArchivedSubject archived =
         new ArchivedSubject(ORDERS, 1_020, 1_020, 20, 99, 20, 2_000, 11, 1, tenMessages);
-    ReservedRun skipped = new ReservedRun(ORDERS, 21, 1_020);
+    ReservedRange skipped = new ReservedRange(ORDERS, 21, 1_020);
     apply(
         1,
         new AdoptSubjects(

@@ -138,7 +138,7 @@ final class ApplyPropertyTest {
   private static Changes copy(
       Changes right,
       long timeMillis,
-      List<Changes.ReservedRun> reserved,
+      List<Changes.ReservedRange> reserved,
       boolean withoutOrigins,
       boolean withExpired) {
     return copy(right, timeMillis, reserved, withoutOrigins, withExpired, right.retention());
@@ -147,7 +147,7 @@ final class ApplyPropertyTest {
   private static Changes copy(
       Changes right,
       long timeMillis,
-      List<Changes.ReservedRun> reserved,
+      List<Changes.ReservedRange> reserved,
       boolean withoutOrigins,
       boolean withExpired,
       Changes.Retention retention) {

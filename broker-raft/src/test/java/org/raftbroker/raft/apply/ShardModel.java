@@ -37,7 +37,7 @@ import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -428,7 +428,7 @@ final class ShardModel {
   private void assertBacklog(RocksShardStore store, List<Subject> names) {
     Map<Subject, List<Long>> idsBySubject = new HashMap<>();
     long messages = 0;
-    for (BacklogRun run : store.reader().backlog(-1, Long.MAX_VALUE, Long.MAX_VALUE)) {
+    for (BacklogRange run : store.reader().backlog(-1, Long.MAX_VALUE, Long.MAX_VALUE)) {
       messages += run.messages();
       for (long id = run.fromId(); id <= run.toId(); id++) {
         idsBySubject.computeIfAbsent(run.subject(), s -> new ArrayList<>()).add(id);

@@ -11,7 +11,7 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 
 class ShardOpeningTest {
@@ -21,7 +21,7 @@ class ShardOpeningTest {
   @Test
   void entriesAreSmallHoweverManyRunsSubjectsHave() {
     List<ArchivedSubject> subjects = List.of(subject("few"), subject("many"), subject("none"));
-    Map<Subject, List<ReservedRun>> reserved =
+    Map<Subject, List<ReservedRange>> reserved =
         Map.of(
             subjects.get(0).subject(), runs(subjects.get(0), 3),
             subjects.get(1).subject(), runs(subjects.get(1), 400_000));
@@ -53,9 +53,9 @@ class ShardOpeningTest {
         new Subject(name), 900_000, 900_000, 1, 1, 1, 1, 1, 1, SubjectSettings.DEFAULT);
   }
 
-  private static List<ReservedRun> runs(ArchivedSubject subject, int count) {
+  private static List<ReservedRange> runs(ArchivedSubject subject, int count) {
     return IntStream.range(0, count)
-        .mapToObj(i -> new ReservedRun(subject.subject(), 2L * i + 1, 2L * i + 1))
+        .mapToObj(i -> new ReservedRange(subject.subject(), 2L * i + 1, 2L * i + 1))
         .toList();
   }
 }

@@ -49,9 +49,9 @@ import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.cassandra.CassandraConfig;
@@ -180,7 +180,7 @@ final class ArchivingTest {
         assertThat(each.body(invoices, 3)).isEqualTo("m3");
         assertThat(reasonOfFetch(each, 303)).isEqualTo(Reason.ID_RESERVED);
         assertThat(reasonOfFetch(each, 321)).isEqualTo(Reason.ID_NOT_PUBLISHED);
-        MessageRun run = each.shard(0).read(orders, 299, 1 << 20, 0).join();
+        MessageRange run = each.shard(0).read(orders, 299, 1 << 20, 0).join();
         assertThat(run.messages().stream().map(StoredMessage::id).limit(3))
             .containsExactly(299L, 300L, 306L);
         assertThat(run.completeTo()).isEqualTo(320);
@@ -190,7 +190,7 @@ final class ArchivingTest {
       assertThat(archivedSubject(orders).archivedId()).isEqualTo(320);
       assertThat(archivedSubject(orders).messages()).isEqualTo(315);
       assertThat(catalog.reserved(List.of(orders)))
-          .isEqualTo(Map.of(orders, List.of(new ReservedRun(orders, 301, 305))));
+          .isEqualTo(Map.of(orders, List.of(new ReservedRange(orders, 301, 305))));
     } finally {
       stopArchivers();
     }
@@ -246,7 +246,7 @@ final class ArchivingTest {
       for (ThreeReplicas.Node each : cluster.running()) {
         assertThat(reasonOfFetch(each, 1_500)).isEqualTo(Reason.MESSAGE_REMOVED);
         assertThat(each.body(orders, 1_501)).isEqualTo("m1501");
-        MessageRun run = each.shard(0).read(orders, 1, 1, 0).join();
+        MessageRange run = each.shard(0).read(orders, 1, 1, 0).join();
         assertThat(run.messages()).extracting(StoredMessage::id).containsExactly(1_501L);
         assertThat(each.shard(0).firstIdAtOrAfter(orders, 1).join()).isEqualTo(1_501);
       }
@@ -578,7 +578,7 @@ final class ArchivingTest {
     }
 
     @Override
-    public CompletableFuture<MessageRun> read(
+    public CompletableFuture<MessageRange> read(
         Subject subject, long fromId, long toId, int maxBytes) {
       return archive.read(subject, fromId, toId, maxBytes);
     }
@@ -628,7 +628,7 @@ final class ArchivingTest {
     }
 
     @Override
-    public Map<Subject, List<ReservedRun>> reserved(List<Subject> subjects) {
+    public Map<Subject, List<ReservedRange>> reserved(List<Subject> subjects) {
       return catalog.reserved(subjects);
     }
 

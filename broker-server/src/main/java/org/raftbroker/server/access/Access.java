@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.tls.Holder;
+import org.raftbroker.tls.PeerIdentity;
 
 /** Finds out who a caller is. Any thread; nothing blocks. Refusals are {@link BrokerException}s. */
 public final class Access {
@@ -45,7 +45,7 @@ public final class Access {
    * @param holder of the verified certificate; null if there is none
    */
   public CompletableFuture<Caller> authenticate(
-      @Nullable String authorization, @Nullable Holder holder) {
+      @Nullable String authorization, @Nullable PeerIdentity holder) {
     if (!isSecured) {
       return anyone;
     }
@@ -66,7 +66,7 @@ public final class Access {
   }
 
   /** A node may do everything: with its key, it could write any permission into the log. */
-  private static Principal principal(@Nullable Holder holder) {
+  private static Principal principal(@Nullable PeerIdentity holder) {
     if (holder == null) {
       throw missing();
     }
@@ -117,7 +117,7 @@ public final class Access {
   }
 
   /** Returns whether a certificate has expired by the clock of the cluster. */
-  public boolean hasExpired(Holder holder) {
+  public boolean hasExpired(PeerIdentity holder) {
     return holder.expires().toEpochMilli() <= clock.millis();
   }
 

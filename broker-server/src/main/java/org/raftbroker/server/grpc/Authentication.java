@@ -21,7 +21,7 @@ import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.CallBudget;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
-import org.raftbroker.tls.Holder;
+import org.raftbroker.tls.PeerIdentity;
 
 /** Starts a call only after its caller is known. Runs on event loops and never blocks. */
 record Authentication(
@@ -63,11 +63,11 @@ record Authentication(
       @Override
       public <Q, A> ServerCall.Listener<Q> interceptCall(
           ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
-        Holder direct = ClientCertificates.ofConnection(call);
+        PeerIdentity direct = ClientCertificates.ofConnection(call);
         // Envoy adds this header to the calls of its clients.
         boolean isOwn =
             direct != null
-                && direct.kind() == Holder.Kind.PROXY
+                && direct.kind() == PeerIdentity.Kind.PROXY
                 && !headers.containsKey(FORWARDED_FOR);
         return isOwn
             ? next.startCall(call, headers)
@@ -82,9 +82,9 @@ record Authentication(
       return access.authenticate(authorization, null);
     }
     try {
-      Holder direct = ClientCertificates.ofConnection(call);
+      PeerIdentity direct = ClientCertificates.ofConnection(call);
       // A proxy is checked only when it connects, like a node's calls to another.
-      if (direct != null && direct.kind() != Holder.Kind.PROXY && access.hasExpired(direct)) {
+      if (direct != null && direct.kind() != PeerIdentity.Kind.PROXY && access.hasExpired(direct)) {
         // Only a new handshake can present a renewed certificate.
         connections.close(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         throw new BrokerException(

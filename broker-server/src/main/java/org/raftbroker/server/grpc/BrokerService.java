@@ -99,7 +99,7 @@ public final class BrokerService {
             streams.bound(
                 new SubscribeHandler(
                     delivery,
-                    broadcast.wildcards(),
+                    broadcast.patterns(),
                     quotas,
                     false,
                     unread,
@@ -110,14 +110,7 @@ public final class BrokerService {
             BrokerGrpc.getSubscribeBatchesMethod(),
             streams.bound(
                 new SubscribeHandler(
-                    delivery,
-                    broadcast.wildcards(),
-                    quotas,
-                    true,
-                    unread,
-                    loops,
-                    observer,
-                    tracer)))
+                    delivery, broadcast.patterns(), quotas, true, unread, loops, observer, tracer)))
         .encodedUnary(
             BrokerGrpc.getFetchMethod(),
             this::fetch,

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.transport.CallBudget;
-import org.raftbroker.tls.Holder;
 import org.raftbroker.tls.NodeCertificates;
+import org.raftbroker.tls.PeerIdentity;
 import org.raftbroker.tls.Pem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +29,8 @@ import org.slf4j.LoggerFactory;
 final class ClientCertificates extends ServerTransportFilter {
   private static final Logger log = LoggerFactory.getLogger(ClientCertificates.class);
 
-  private static final Attributes.Key<Holder> HOLDER = Attributes.Key.create("raftbroker-holder");
+  private static final Attributes.Key<PeerIdentity> HOLDER =
+      Attributes.Key.create("raftbroker-holder");
 
   /** The certificate of a proxy's client: PEM, encoded as in a URL. */
   private static final Metadata.Key<String> FORWARDED =
@@ -38,7 +39,7 @@ final class ClientCertificates extends ServerTransportFilter {
   private static final int MAX_REMEMBERED = 1_000;
 
   private final @Nullable NodeCertificates certificates;
-  private final Cache<String, Holder> forwarded =
+  private final Cache<String, PeerIdentity> forwarded =
       CacheBuilder.newBuilder()
           .maximumSize(MAX_REMEMBERED)
           .expireAfterWrite(Duration.ofMinutes(1))
@@ -52,7 +53,8 @@ final class ClientCertificates extends ServerTransportFilter {
   public Attributes transportReady(Attributes connection) {
     SSLSession session = connection.get(Grpc.TRANSPORT_ATTR_SSL_SESSION);
     try {
-      Holder holder = certificates == null || session == null ? null : certificates.holder(session);
+      PeerIdentity holder =
+          certificates == null || session == null ? null : certificates.holder(session);
       if (holder == null) {
         return connection;
       }
@@ -71,21 +73,21 @@ final class ClientCertificates extends ServerTransportFilter {
     return certificates != null;
   }
 
-  static @Nullable Holder ofConnection(ServerCall<?, ?> call) {
+  static @Nullable PeerIdentity ofConnection(ServerCall<?, ?> call) {
     return call.getAttributes().get(HOLDER);
   }
 
   /** Returns null if the call has no certificate; throws the refusal of a forwarded one. */
-  @Nullable Holder of(ServerCall<?, ?> call, Metadata headers) {
-    Holder direct = ofConnection(call);
-    if (certificates == null || direct == null || direct.kind() != Holder.Kind.PROXY) {
+  @Nullable PeerIdentity of(ServerCall<?, ?> call, Metadata headers) {
+    PeerIdentity direct = ofConnection(call);
+    if (certificates == null || direct == null || direct.kind() != PeerIdentity.Kind.PROXY) {
       return direct;
     }
     String pem = headers.get(FORWARDED);
     if (pem == null || pem.isEmpty()) {
       return null;
     }
-    Holder client = forwarded.getIfPresent(pem);
+    PeerIdentity client = forwarded.getIfPresent(pem);
     if (client == null) {
       client = verify(certificates, pem);
       forwarded.put(pem, client);
@@ -93,11 +95,11 @@ final class ClientCertificates extends ServerTransportFilter {
     return client;
   }
 
-  private static Holder verify(NodeCertificates certificates, String pem) {
+  private static PeerIdentity verify(NodeCertificates certificates, String pem) {
     try {
-      Holder holder =
+      PeerIdentity holder =
           certificates.holder(Pem.certificates(URLDecoder.decode(pem, StandardCharsets.US_ASCII)));
-      if (holder.kind() != Holder.Kind.CLIENT) {
+      if (holder.kind() != PeerIdentity.Kind.CLIENT) {
         // Certificates are public, so a proxy could otherwise act as any node.
         throw new CertificateException("it is of " + holder);
       }

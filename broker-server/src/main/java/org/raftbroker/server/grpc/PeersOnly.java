@@ -10,7 +10,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.transport.CallBudget;
-import org.raftbroker.tls.Holder;
+import org.raftbroker.tls.PeerIdentity;
 
 /** Accepts calls only from nodes of this cluster. With certificates, a node must prove its name. */
 record PeersOnly(PeerCredentials own, RequestObserver observer) implements ServerInterceptor {
@@ -18,7 +18,7 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
   public <Q, A> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
     String id = own.node().idIn(Objects.requireNonNullElse(headers.get(PeerCredentials.NAME), ""));
-    Holder holder = ClientCertificates.ofConnection(call);
+    PeerIdentity holder = ClientCertificates.ofConnection(call);
     String terms = headers.get(PeerCredentials.TERMS);
     if (id == null) {
       refuse(call, Code.PERMISSION_DENIED, "the caller is no node, or has another cluster.name");

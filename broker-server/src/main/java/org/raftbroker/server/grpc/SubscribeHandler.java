@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.engine.subscription.Delivery;
-import org.raftbroker.engine.subscription.pattern.Wildcards;
+import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
@@ -22,7 +22,7 @@ import org.raftbroker.server.transport.EventLoops;
 /** Opens subscriptions and passes the events of their transport to them. */
 record SubscribeHandler(
     Delivery delivery,
-    Wildcards wildcards,
+    PatternDelivery patterns,
     Quotas quotas,
     boolean batches,
     UnreadAnswers unread,
@@ -83,7 +83,7 @@ record SubscribeHandler(
       if (SubjectPattern.hasWildcard(message.getSubject())) {
         SubjectPattern pattern = SubjectPattern.of(message.getSubject());
         admit(pattern);
-        return wildcards
+        return patterns
             .subscribe(pattern, WireFormat.start(message), message.getProgress(), outbound)
             .thenApply(placed -> new Placed(placed::onReady, placed::cancel));
       }

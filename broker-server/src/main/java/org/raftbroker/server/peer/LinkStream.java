@@ -20,8 +20,8 @@ import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.LinkRequest;
 import org.raftbroker.proto.peer.LinkResponse;
-import org.raftbroker.proto.peer.MatchAnswer;
-import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.MatchRequest;
+import org.raftbroker.proto.peer.MatchResponse;
 
 /**
  * This node's links to one peer, on one stream. When the stream ends, all its links do. Any thread;
@@ -83,16 +83,16 @@ public final class LinkStream {
   }
 
   /** Reads as {@link Matches#read} does; fails if the peer does not answer in time. */
-  public CompletableFuture<MatchAnswer> match(MatchQuestion question) {
-    CompletableFuture<MatchAnswer> answer = new CompletableFuture<>();
+  public CompletableFuture<MatchResponse> match(MatchRequest query) {
+    CompletableFuture<MatchResponse> answer = new CompletableFuture<>();
     long key =
         open(
-            LinkRequest.newBuilder().setMatch(question),
+            LinkRequest.newBuilder().setMatch(query),
             frame ->
                 answer.complete(
                     frame.hasMatch()
                         ? frame.getMatch()
-                        : MatchAnswer.newBuilder()
+                        : MatchResponse.newBuilder()
                             .setRefusal(frame.getDispatch().getRefusal())
                             .build()));
     return answer

@@ -3,7 +3,7 @@ package org.raftbroker.server.peer;
 import java.time.InstantSource;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.engine.subscription.Delivery;
-import org.raftbroker.engine.subscription.pattern.Wildcards;
+import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -16,7 +16,7 @@ import org.raftbroker.proto.PublishRequest;
  * @param clock the time of the cluster, which says when a message was sent and when it expires
  */
 public record PeerBroadcast(
-    Delivery delivery, Wildcards wildcards, PeerConnections peers, InstantSource clock) {
+    Delivery delivery, PatternDelivery patterns, PeerConnections peers, InstantSource clock) {
   /**
    * The result of a broadcast.
    *
@@ -69,6 +69,6 @@ public record PeerBroadcast(
         message.expirationSeconds() == 0 ? 0 : nowMillis + message.expirationSeconds() * 1000L;
     byte[] frame = MessageFrame.encode(message, 0, nowMillis, expiresAtMillis, 0, 0);
     return delivery.broadcast(message.subject(), frame)
-        + wildcards.broadcast(message.subject(), frame);
+        + patterns.broadcast(message.subject(), frame);
   }
 }

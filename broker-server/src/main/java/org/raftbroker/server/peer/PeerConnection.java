@@ -113,9 +113,9 @@ final class PeerConnection {
   }
 
   /** Calls a unary method. Fails if the answer does not arrive in time. */
-  <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q question, CallOptions options) {
+  <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q query, CallOptions options) {
     CompletableFuture<A> answer = new CompletableFuture<>();
-    ClientCalls.asyncUnaryCall(call(method, options), question, new Answered<>(answer));
+    ClientCalls.asyncUnaryCall(call(method, options), query, new Answered<>(answer));
     return answer;
   }
 

@@ -23,8 +23,8 @@ import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.proto.cluster.ReadClockRequest;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ShardQueries;
@@ -39,7 +39,7 @@ import org.raftbroker.storage.Outcome;
 
 /** This node's connections to the other members. Any thread; nothing blocks. */
 public final class PeerConnections implements Peers, RemoteDispatchers {
-  /** For questions that a peer answers at once. */
+  /** For queries that a peer answers at once. */
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(1);
 
   /** The peer answers within 5 s; the rest is for connecting. */
@@ -86,7 +86,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
       throw noWayTo(memberId);
     }
     return new PeerReplica(
-        shard, question -> ask(memberId, PeerGrpc.getAskMethod(), question, config.readTimeout()));
+        shard, query -> ask(memberId, PeerGrpc.getAskMethod(), query, config.readTimeout()));
   }
 
   /** Returns an unstarted call; null if the member is unknown or this node is stopping. */
@@ -107,8 +107,8 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
   }
 
   @Override
-  public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
-    return ask(memberId, PeerGrpc.getAskLeaderMethod(), question, config.readTimeout());
+  public CompletableFuture<GroupResponse> askLeader(String memberId, GroupRequest query) {
+    return ask(memberId, PeerGrpc.getAskLeaderMethod(), query, config.readTimeout());
   }
 
   /** Closes every connection. Pending calls fail. */
@@ -177,17 +177,17 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
   }
 
   private <Q, A> CompletableFuture<A> ask(
-      String memberId, MethodDescriptor<Q, A> method, Q question, Duration timeout) {
-    return ask(memberId, method, question, CallOptions.DEFAULT.withDeadlineAfter(timeout));
+      String memberId, MethodDescriptor<Q, A> method, Q query, Duration timeout) {
+    return ask(memberId, method, query, CallOptions.DEFAULT.withDeadlineAfter(timeout));
   }
 
   /** Calls a unary method. The options must have a deadline. */
   public <Q, A> CompletableFuture<A> ask(
-      String memberId, MethodDescriptor<Q, A> method, Q question, CallOptions options) {
+      String memberId, MethodDescriptor<Q, A> method, Q query, CallOptions options) {
     PeerConnection connection = to(memberId);
     return connection == null
         ? CompletableFuture.failedFuture(noWayTo(memberId))
-        : connection.ask(method, question, options);
+        : connection.ask(method, query, options);
   }
 
   private PeerException noWayTo(String memberId) {

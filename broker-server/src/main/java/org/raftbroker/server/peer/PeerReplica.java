@@ -7,43 +7,43 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.proto.peer.Answer;
-import org.raftbroker.proto.peer.ArchiveQuestion;
-import org.raftbroker.proto.peer.BarrierQuestion;
-import org.raftbroker.proto.peer.BoundsQuestion;
-import org.raftbroker.proto.peer.FetchQuestion;
-import org.raftbroker.proto.peer.ListQuestion;
-import org.raftbroker.proto.peer.Question;
-import org.raftbroker.proto.peer.ReadQuestion;
-import org.raftbroker.proto.peer.StandingQuestion;
-import org.raftbroker.proto.peer.TimeQuestion;
+import org.raftbroker.proto.peer.ArchiveQuery;
+import org.raftbroker.proto.peer.BarrierQuery;
+import org.raftbroker.proto.peer.BoundsQuery;
+import org.raftbroker.proto.peer.FetchQuery;
+import org.raftbroker.proto.peer.ListQuery;
+import org.raftbroker.proto.peer.RaftStateQuery;
+import org.raftbroker.proto.peer.ReadQuery;
+import org.raftbroker.proto.peer.ReplicaQuery;
+import org.raftbroker.proto.peer.ReplicaResult;
+import org.raftbroker.proto.peer.TimeQuery;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ShardQueries;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /**
  * A peer's replica of a shard. Futures complete on the event loop of the connection. If the peer
  * does not answer, they fail within {@link PeerConfig#readTimeout}.
  */
-record PeerReplica(int shard, Function<Question, CompletableFuture<Answer>> peer)
+record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaResult>> peer)
     implements ShardQueries {
   @Override
   public CompletableFuture<StoredMessage> fetch(Subject subject, long id) {
     return ask(
-        question().setFetch(FetchQuestion.newBuilder().setSubject(subject.name()).setId(id)),
+        query().setFetch(FetchQuery.newBuilder().setSubject(subject.name()).setId(id)),
         answer -> ReplicaFormat.message(subject, answer.getMessage()));
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(
+  public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return ask(
-        question()
+        query()
             .setRead(
-                ReadQuestion.newBuilder()
+                ReadQuery.newBuilder()
                     .setSubject(subject.name())
                     .setFromId(fromId)
                     .setMaxBytes(maxBytes)
@@ -54,25 +54,24 @@ record PeerReplica(int shard, Function<Question, CompletableFuture<Answer>> peer
   @Override
   public CompletableFuture<SubjectBounds> bounds(Subject subject, boolean upToDate) {
     return ask(
-        question()
-            .setBounds(
-                BoundsQuestion.newBuilder().setSubject(subject.name()).setUpToDate(upToDate)),
+        query()
+            .setBounds(BoundsQuery.newBuilder().setSubject(subject.name()).setUpToDate(upToDate)),
         answer -> ReplicaFormat.bounds(answer.getBounds()));
   }
 
   @Override
   public CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long timeMillis) {
     return ask(
-        question()
+        query()
             .setFirstIdAtOrAfter(
-                TimeQuestion.newBuilder().setSubject(subject.name()).setTimeMillis(timeMillis)),
-        Answer::getId);
+                TimeQuery.newBuilder().setSubject(subject.name()).setTimeMillis(timeMillis)),
+        ReplicaResult::getId);
   }
 
   @Override
   public CompletableFuture<@Nullable KnownSubject> describe(Subject subject) {
     return ask(
-        question().setDescribe(subject.name()),
+        query().setDescribe(subject.name()),
         answer -> ReplicaFormat.subjects(answer.getSubjects()).stream().findFirst().orElse(null));
   }
 
@@ -80,60 +79,57 @@ record PeerReplica(int shard, Function<Question, CompletableFuture<Answer>> peer
   public CompletableFuture<List<KnownSubject>> subjects(
       String prefix, String afterName, int limit) {
     return ask(
-        question()
+        query()
             .setSubjects(
-                ListQuestion.newBuilder()
-                    .setPrefix(prefix)
-                    .setAfterName(afterName)
-                    .setLimit(limit)),
+                ListQuery.newBuilder().setPrefix(prefix).setAfterName(afterName).setLimit(limit)),
         answer -> ReplicaFormat.subjects(answer.getSubjects()));
   }
 
   @Override
   public CompletableFuture<SubjectSettings> readSettings(Subject subject) {
     return ask(
-        question().setSettings(subject.name()),
+        query().setSettings(subject.name()),
         answer -> ReplicaFormat.settings(answer.getSettings()));
   }
 
   @Override
   public CompletableFuture<ArchiveState> readArchiveState() {
     return ask(
-        question().setArchive(ArchiveQuestion.getDefaultInstance()),
+        query().setArchive(ArchiveQuery.getDefaultInstance()),
         answer -> ReplicaFormat.archive(answer.getArchive()));
   }
 
   @Override
   public CompletableFuture<Void> readBarrier() {
-    return peer.apply(question().setBarrier(BarrierQuestion.getDefaultInstance()).build())
+    return peer.apply(query().setBarrier(BarrierQuery.getDefaultInstance()).build())
         .thenAccept(PeerReplica::refuse);
   }
 
   @Override
-  public CompletableFuture<Standing> standing() {
+  public CompletableFuture<RaftState> raftState() {
     return ask(
-        question().setStanding(StandingQuestion.getDefaultInstance()),
-        answer -> ReplicaFormat.standing(answer.getStanding()));
+        query().setRaftState(RaftStateQuery.getDefaultInstance()),
+        answer -> ReplicaFormat.raftState(answer.getRaftState()));
   }
 
-  private Question.Builder question() {
-    return Question.newBuilder().setShard(shard);
+  private ReplicaQuery.Builder query() {
+    return ReplicaQuery.newBuilder().setShard(shard);
   }
 
   private <T extends @Nullable Object> CompletableFuture<T> ask(
-      Question.Builder question, Function<Answer, T> value) {
-    return peer.apply(question.build())
+      ReplicaQuery.Builder query, Function<ReplicaResult, T> value) {
+    return peer.apply(query.build())
         .thenApply(
             answer -> {
               refuse(answer);
-              if (answer.getAnswerCase() == Answer.AnswerCase.ANSWER_NOT_SET) {
+              if (answer.getResultCase() == ReplicaResult.ResultCase.RESULT_NOT_SET) {
                 throw new PeerException("a peer sent an answer that this node does not know");
               }
               return value.apply(answer);
             });
   }
 
-  private static void refuse(Answer answer) {
+  private static void refuse(ReplicaResult answer) {
     if (answer.hasRefusal()) {
       throw ReplicaFormat.refusal(answer.getRefusal());
     }

@@ -16,17 +16,17 @@ import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.BroadcastResponse;
 import org.raftbroker.proto.PublishRequest;
-import org.raftbroker.proto.peer.Answer;
 import org.raftbroker.proto.peer.FollowRequest;
 import org.raftbroker.proto.peer.FollowResponse;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.LinkRequest;
 import org.raftbroker.proto.peer.LinkResponse;
 import org.raftbroker.proto.peer.PeerGrpc;
-import org.raftbroker.proto.peer.Question;
+import org.raftbroker.proto.peer.ReplicaQuery;
+import org.raftbroker.proto.peer.ReplicaResult;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
@@ -43,7 +43,7 @@ public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);
 
   private final ForwardedSubmissions submissions;
-  private final ReplicaAnswers answers;
+  private final ReplicaQueryHandler answers;
   private final Shards shards;
   private final PeerBroadcast broadcast;
   private final Dispatchers dispatchers;
@@ -64,7 +64,7 @@ public final class PeerService {
     this.dispatchers = dispatchers;
     this.matches = matches;
     this.submissions = submissions;
-    this.answers = new ReplicaAnswers(replicas);
+    this.answers = new ReplicaQueryHandler(replicas);
     this.shards = shards;
     this.broadcast = broadcast;
     this.loops = loops;
@@ -122,11 +122,11 @@ public final class PeerService {
     return started;
   }
 
-  private void askLeader(GroupQuestion question, StreamObserver<GroupAnswer> response) {
+  private void askLeader(GroupRequest query, StreamObserver<GroupResponse> response) {
     var unused =
         dispatchers
-            .get(question.getShard())
-            .ask(question)
+            .get(query.getShard())
+            .ask(query)
             .thenAccept(
                 answer -> {
                   response.onNext(answer);
@@ -134,10 +134,10 @@ public final class PeerService {
                 });
   }
 
-  private void ask(Question question, StreamObserver<Answer> response) {
+  private void ask(ReplicaQuery query, StreamObserver<ReplicaResult> response) {
     var unused =
         answers
-            .answer(question)
+            .answer(query)
             .whenComplete(
                 (answer, failure) -> {
                   if (failure == null) {

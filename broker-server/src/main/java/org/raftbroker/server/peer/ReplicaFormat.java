@@ -10,20 +10,20 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.proto.peer.Answer;
-import org.raftbroker.proto.peer.ArchiveAnswer;
-import org.raftbroker.proto.peer.BoundsAnswer;
+import org.raftbroker.proto.peer.ArchiveResult;
+import org.raftbroker.proto.peer.BoundsResult;
+import org.raftbroker.proto.peer.PeerRefusal;
 import org.raftbroker.proto.peer.PeerSettings;
 import org.raftbroker.proto.peer.PeerSubject;
-import org.raftbroker.proto.peer.RefusalAnswer;
-import org.raftbroker.proto.peer.RunAnswer;
-import org.raftbroker.proto.peer.StandingAnswer;
-import org.raftbroker.proto.peer.SubjectsAnswer;
-import org.raftbroker.raft.Standing;
+import org.raftbroker.proto.peer.RaftStateResult;
+import org.raftbroker.proto.peer.RangeResult;
+import org.raftbroker.proto.peer.ReplicaResult;
+import org.raftbroker.proto.peer.SubjectsResult;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
@@ -31,12 +31,12 @@ import org.raftbroker.storage.SubjectState;
 final class ReplicaFormat {
   private ReplicaFormat() {}
 
-  static Answer refusal(BrokerException refusal) {
-    return Answer.newBuilder().setRefusal(refusal.toProto()).build();
+  static ReplicaResult refusal(BrokerException refusal) {
+    return ReplicaResult.newBuilder().setRefusal(refusal.toProto()).build();
   }
 
   /** Decodes a refusal. A reason that only newer versions know becomes a failed call. */
-  static RuntimeException refusal(RefusalAnswer refusal) {
+  static RuntimeException refusal(PeerRefusal refusal) {
     for (Reason reason : Reason.values()) {
       if (reason.name().equals(refusal.getReason())) {
         return new BrokerException(reason, refusal.getText());
@@ -45,21 +45,21 @@ final class ReplicaFormat {
     return new PeerException("a peer refused: " + refusal.getReason() + " " + refusal.getText());
   }
 
-  static Answer message(StoredMessage message) {
-    return Answer.newBuilder().setMessage(frame(message)).build();
+  static ReplicaResult message(StoredMessage message) {
+    return ReplicaResult.newBuilder().setMessage(frame(message)).build();
   }
 
-  static Answer run(MessageRun run) {
-    return Answer.newBuilder()
+  static ReplicaResult run(MessageRange run) {
+    return ReplicaResult.newBuilder()
         .setRun(
-            RunAnswer.newBuilder()
+            RangeResult.newBuilder()
                 .addAllMessages(run.messages().stream().map(ReplicaFormat::frame).toList())
                 .setCompleteTo(run.completeTo()))
         .build();
   }
 
-  static MessageRun run(Subject subject, RunAnswer run) {
-    return new MessageRun(messages(subject, run.getMessagesList()), run.getCompleteTo());
+  static MessageRange run(Subject subject, RangeResult run) {
+    return new MessageRange(messages(subject, run.getMessagesList()), run.getCompleteTo());
   }
 
   /** Wraps the frame without a copy, because frames never change. */
@@ -76,27 +76,27 @@ final class ReplicaFormat {
     return StoredMessage.ofFrame(subject, frame.toByteArray());
   }
 
-  static Answer bounds(SubjectBounds bounds) {
-    return Answer.newBuilder()
-        .setBounds(BoundsAnswer.newBuilder().setFirstId(bounds.firstId()).setHead(bounds.head()))
+  static ReplicaResult bounds(SubjectBounds bounds) {
+    return ReplicaResult.newBuilder()
+        .setBounds(BoundsResult.newBuilder().setFirstId(bounds.firstId()).setHead(bounds.head()))
         .build();
   }
 
-  static SubjectBounds bounds(BoundsAnswer bounds) {
+  static SubjectBounds bounds(BoundsResult bounds) {
     return new SubjectBounds(bounds.getFirstId(), bounds.getHead());
   }
 
-  static Answer subjects(List<KnownSubject> subjects) {
-    SubjectsAnswer.Builder answer = SubjectsAnswer.newBuilder();
+  static ReplicaResult subjects(List<KnownSubject> subjects) {
+    SubjectsResult.Builder answer = SubjectsResult.newBuilder();
     subjects.forEach(subject -> answer.addSubjects(subject(subject)));
-    return Answer.newBuilder().setSubjects(answer).build();
+    return ReplicaResult.newBuilder().setSubjects(answer).build();
   }
 
-  static Answer known(@Nullable KnownSubject subject) {
+  static ReplicaResult known(@Nullable KnownSubject subject) {
     return subjects(subject == null ? List.of() : List.of(subject));
   }
 
-  static List<KnownSubject> subjects(SubjectsAnswer answer) {
+  static List<KnownSubject> subjects(SubjectsResult answer) {
     return answer.getSubjectsList().stream().map(ReplicaFormat::subject).toList();
   }
 
@@ -145,8 +145,8 @@ final class ReplicaFormat {
         settings(proto.getSettings()));
   }
 
-  static Answer settings(SubjectSettings settings) {
-    return Answer.newBuilder().setSettings(toProto(settings)).build();
+  static ReplicaResult settings(SubjectSettings settings) {
+    return ReplicaResult.newBuilder().setSettings(toProto(settings)).build();
   }
 
   private static PeerSettings toProto(SubjectSettings settings) {
@@ -168,10 +168,10 @@ final class ReplicaFormat {
         proto.getMaxBytes());
   }
 
-  static Answer archive(ArchiveState state) {
-    return Answer.newBuilder()
+  static ReplicaResult archive(ArchiveState state) {
+    return ReplicaResult.newBuilder()
         .setArchive(
-            ArchiveAnswer.newBuilder()
+            ArchiveResult.newBuilder()
                 .setOpen(state.open())
                 .setArchivedIndex(state.archivedIndex())
                 .setBacklogMessages(state.backlogMessages())
@@ -181,7 +181,7 @@ final class ReplicaFormat {
   }
 
   /** Decodes the state without the incarnation, which readers do not need. */
-  static ArchiveState archive(ArchiveAnswer proto) {
+  static ArchiveState archive(ArchiveResult proto) {
     return new ArchiveState(
         Incarnation.NONE,
         proto.getOpen(),
@@ -191,20 +191,20 @@ final class ReplicaFormat {
         proto.getBacklogBytes());
   }
 
-  static Answer standing(Standing standing) {
-    return Answer.newBuilder()
-        .setStanding(
-            StandingAnswer.newBuilder()
-                .setTerm(standing.term())
-                .setLeads(standing.leads())
-                .setCommittedIndex(standing.committedIndex())
-                .addAllVoters(standing.voters())
-                .addAllFormerVoters(standing.formerVoters()))
+  static ReplicaResult raftState(RaftState raftState) {
+    return ReplicaResult.newBuilder()
+        .setRaftState(
+            RaftStateResult.newBuilder()
+                .setTerm(raftState.term())
+                .setLeads(raftState.leads())
+                .setCommittedIndex(raftState.committedIndex())
+                .addAllVoters(raftState.voters())
+                .addAllFormerVoters(raftState.formerVoters()))
         .build();
   }
 
-  static Standing standing(StandingAnswer proto) {
-    return new Standing(
+  static RaftState raftState(RaftStateResult proto) {
+    return new RaftState(
         proto.getTerm(),
         proto.getLeads(),
         proto.getCommittedIndex(),

@@ -33,7 +33,7 @@ import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.server.grpc.TestNode;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.peer.PeerConfig;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /** The nodes n1 and n2 have replicas. The node n3 has none, but has subscriptions. */
@@ -203,7 +203,7 @@ final class FollowingTest {
     assertThat(reason(() -> shard.fetch(ORDERS, 6).join())).isEqualTo(Reason.ID_RESERVED);
     assertThat(reason(() -> shard.fetch(ORDERS, 8).join())).isEqualTo(Reason.ID_NOT_PUBLISHED);
     assertThat(shard.bounds(ORDERS, true).join()).isEqualTo(new SubjectBounds(1, 7));
-    MessageRun run = shard.read(ORDERS, 2, 1, 7).join();
+    MessageRange run = shard.read(ORDERS, 2, 1, 7).join();
     assertThat(run.messages()).extracting(StoredMessage::id).containsExactly(2L);
     assertThat(run.completeTo()).isEqualTo(2);
     assertThat(shard.firstIdAtOrAfter(ORDERS, 0).join()).isEqualTo(1);

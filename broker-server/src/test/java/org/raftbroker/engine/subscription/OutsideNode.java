@@ -16,12 +16,12 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.GroupCommitConfig;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shards;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.server.grpc.TestNode;
@@ -192,8 +192,8 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
 
     /** Behaves like the only voter, so that everything it has applied is up to date. */
     @Override
-    public Standing standing() {
-      return new Standing(1, true, 0, Set.of(nodeId), Set.of());
+    public RaftState raftState() {
+      return new RaftState(1, true, 0, Set.of(nodeId), Set.of());
     }
 
     @Override

@@ -9,13 +9,13 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
@@ -114,7 +114,7 @@ public final class HeldShard implements Shard {
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(
+  public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return shard.read(subject, fromId, maxBytes, knownHead);
   }
@@ -135,8 +135,8 @@ public final class HeldShard implements Shard {
   }
 
   @Override
-  public CompletableFuture<Standing> standing() {
-    return shard.standing();
+  public CompletableFuture<RaftState> raftState() {
+    return shard.raftState();
   }
 
   @Override

@@ -22,7 +22,7 @@ import org.raftbroker.engine.subscription.Alone;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.engine.subscription.pattern.Matches;
-import org.raftbroker.engine.subscription.pattern.Wildcards;
+import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.Activity;
@@ -137,15 +137,15 @@ public final class TestNode implements AutoCloseable {
     var matches = new Matches(List.of(), scheduler);
     var groups =
         new Groups(new Leaders(id, shards, dispatchers, peers, scheduler), InstantSource.system());
-    var wildcards =
-        new Wildcards(
+    var patterns =
+        new PatternDelivery(
             shards,
             matches,
             new PeerMatches(shard -> List.of(), peers),
             InstantSource.system(),
             SystemScheduler.create("timer", 1),
             (messages, bytes) -> {});
-    var broadcast = new PeerBroadcast(delivery, wildcards, peers, InstantSource.system());
+    var broadcast = new PeerBroadcast(delivery, patterns, peers, InstantSource.system());
     this.peerService =
         new PeerService(
             applying(shards), shards.all(), shards, broadcast, dispatchers, matches, loops);

@@ -20,8 +20,8 @@ import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.group.Group;
 import org.raftbroker.proto.log.LogGroupSettings;
-import org.raftbroker.proto.peer.GetGroupQuestion;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GetGroupQuery;
+import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -53,9 +53,9 @@ class MetricsPageTest {
       dispatchers
           .get(0)
           .ask(
-              GroupQuestion.newBuilder()
+              GroupRequest.newBuilder()
                   .setGroup("g")
-                  .setGet(GetGroupQuestion.newBuilder().setCount(true))
+                  .setGet(GetGroupQuery.newBuilder().setCount(true))
                   .build())
           .join();
       metrics.watch(dispatchers);

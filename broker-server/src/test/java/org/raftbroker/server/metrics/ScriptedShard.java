@@ -8,13 +8,13 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
@@ -84,7 +84,7 @@ final class ScriptedShard implements Shard {
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(
+  public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     throw new UnsupportedOperationException("metrics only look");
   }
@@ -105,7 +105,7 @@ final class ScriptedShard implements Shard {
   }
 
   @Override
-  public CompletableFuture<Standing> standing() {
+  public CompletableFuture<RaftState> raftState() {
     throw new UnsupportedOperationException("metrics only look");
   }
 

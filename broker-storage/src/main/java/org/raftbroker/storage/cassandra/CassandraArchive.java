@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 
 /**
  * The archive in Apache Cassandra, 4.0 or newer.
@@ -74,7 +74,8 @@ public final class CassandraArchive implements Archive {
   }
 
   @Override
-  public CompletableFuture<MessageRun> read(Subject subject, long fromId, long toId, int maxBytes) {
+  public CompletableFuture<MessageRange> read(
+      Subject subject, long fromId, long toId, int maxBytes) {
     return reads.read(subject, fromId, toId, maxBytes);
   }
 

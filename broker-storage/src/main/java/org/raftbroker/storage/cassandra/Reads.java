@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 
 /** Reads messages by id, by range, and by the time at which they were published. */
 record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
@@ -30,7 +30,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
             });
   }
 
-  CompletableFuture<MessageRun> read(Subject subject, long fromId, long toId, int maxBytes) {
+  CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes) {
     return new Run(subject, fromId, toId, maxBytes).next();
   }
 
@@ -210,9 +210,10 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       this.nextId = fromId;
     }
 
-    CompletableFuture<MessageRun> next() {
+    CompletableFuture<MessageRange> next() {
       if (nextId > toId || isFull()) {
-        return CompletableFuture.completedFuture(new MessageRun(found, Math.min(nextId - 1, toId)));
+        return CompletableFuture.completedFuture(
+            new MessageRange(found, Math.min(nextId - 1, toId)));
       }
       long bucket = Buckets.bucket(nextId);
       int limit = sizes.rows(subject, maxBytes - bytes);
@@ -280,12 +281,12 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       nextId = message.id() + 1;
     }
 
-    private CompletableFuture<MessageRun> goTo(long bucket) {
+    private CompletableFuture<MessageRange> goTo(long bucket) {
       nextId = Buckets.firstId(bucket);
       return next();
     }
 
-    private CompletableFuture<MessageRun> skipTo(long bucket) {
+    private CompletableFuture<MessageRange> skipTo(long bucket) {
       for (long known : knownBuckets) {
         if (known >= bucket) {
           return goTo(known);

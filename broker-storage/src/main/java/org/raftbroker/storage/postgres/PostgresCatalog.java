@@ -17,7 +17,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Catalog;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 
 /**
@@ -253,14 +253,14 @@ public final class PostgresCatalog implements Catalog {
         numbers(settings, SubjectSettings::maxBytes));
   }
 
-  private static void upsertReserved(Connection connection, List<ReservedRun> runs)
+  private static void upsertReserved(Connection connection, List<ReservedRange> runs)
       throws SQLException {
     Sql.update(
         connection,
         UPSERT_RESERVED,
         texts(runs, run -> run.subject().name()),
-        numbers(runs, ReservedRun::fromId),
-        numbers(runs, ReservedRun::toId));
+        numbers(runs, ReservedRange::fromId),
+        numbers(runs, ReservedRange::toId));
   }
 
   private static <T> String[] texts(List<T> rows, Function<T, String> column) {
@@ -314,19 +314,19 @@ public final class PostgresCatalog implements Catalog {
   }
 
   @Override
-  public Map<Subject, List<ReservedRun>> reserved(List<Subject> subjects) {
+  public Map<Subject, List<ReservedRange>> reserved(List<Subject> subjects) {
     String sql =
         "SELECT subject, from_id, to_id FROM reserved_ids"
             + " WHERE subject = ANY (?::text[]) ORDER BY subject, from_id";
     Object names = texts(subjects, Subject::name);
-    List<ReservedRun> runs =
+    List<ReservedRange> runs =
         database.call(
-            connection -> Sql.query(connection, sql, PostgresCatalog::reservedRun, names));
-    return runs.stream().collect(Collectors.groupingBy(ReservedRun::subject));
+            connection -> Sql.query(connection, sql, PostgresCatalog::reservedRange, names));
+    return runs.stream().collect(Collectors.groupingBy(ReservedRange::subject));
   }
 
-  private static ReservedRun reservedRun(ResultSet row) throws SQLException {
-    return new ReservedRun(Subject.accepted(row.getString(1)), row.getLong(2), row.getLong(3));
+  private static ReservedRange reservedRange(ResultSet row) throws SQLException {
+    return new ReservedRange(Subject.accepted(row.getString(1)), row.getLong(2), row.getLong(3));
   }
 
   @Override

@@ -20,8 +20,8 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The cursors of groups. All that a log entry changes share one row, a <em>sheet</em>, and the
- * cursors of all sheets are in memory, too. When the oldest sheet is retired, only those of its
+ * The cursors of groups. All that a log entry changes share one row, a <em>delta</em>, and the
+ * cursors of all deltas are in memory, too. When the oldest delta is retired, only those of its
  * cursors that have not moved since get rows of their own. So a busy subject costs neither a read
  * nor a row for each settlement. Only the apply thread writes; any thread may read.
  */
@@ -35,15 +35,15 @@ final class CursorRows {
   private final Map<CursorKey, Recent> recent = new ConcurrentHashMap<>();
 
   // Oldest first. Only touched on the apply thread.
-  private final Deque<Sheet> sheets = new ArrayDeque<>();
+  private final Deque<Delta> deltas = new ArrayDeque<>();
   private long bytes;
 
-  /** A cursor that is in a sheet. */
+  /** A cursor that is in a delta. */
   private static final class Recent {
     final CursorKey key;
     // Null only until it is first set.
     volatile byte @Nullable [] value;
-    // Of its last sheet. Only touched on the apply thread.
+    // Of its last delta. Only touched on the apply thread.
     long logIndex;
 
     Recent(CursorKey key) {
@@ -52,20 +52,20 @@ final class CursorRows {
   }
 
   /**
-   * @param bytes the heap of its cursors, as if no other sheet had them
+   * @param bytes the heap of its cursors, as if no other delta had them
    */
-  private record Sheet(long logIndex, List<Recent> cursors, long bytes) {}
+  private record Delta(long logIndex, List<Recent> cursors, long bytes) {}
 
   /**
-   * @param maxBytes heap for the cursors of the sheets; those of the last one may exceed it
+   * @param maxBytes heap for the cursors of the deltas; those of the last one may exceed it
    */
   CursorRows(Database db, long maxBytes) {
     this.db = db;
     this.maxBytes = maxBytes;
     db.scan(
         db.rows,
-        Rows.numbers(Rows.SHEET),
-        Rows.after(Rows.SHEET),
+        Rows.numbers(Rows.DELTA),
+        Rows.after(Rows.DELTA),
         row -> {
           remember(Rows.number(row.key(), 0), decode(row.value()));
           return true;
@@ -84,7 +84,7 @@ final class CursorRows {
     if (changes.cursors().isEmpty() && ended.isEmpty()) {
       return () -> {};
     }
-    // No sheet may outlive an epoch: its cursors would come back when the store is opened.
+    // No delta may outlive an epoch: its cursors would come back when the store is opened.
     int retired = retire(batch, ended.isEmpty() ? bytes - maxBytes : bytes);
     for (long epoch : ended) {
       batch.deleteRange(Rows.numbers(Rows.CURSOR, epoch), Rows.after(Rows.CURSOR, epoch));
@@ -99,7 +99,7 @@ final class CursorRows {
               }
             });
     if (!values.isEmpty()) {
-      batch.put(Rows.numbers(Rows.SHEET, logIndex), encode(values));
+      batch.put(Rows.numbers(Rows.DELTA, logIndex), encode(values));
     }
     return () -> {
       forget(retired);
@@ -109,29 +109,29 @@ final class CursorRows {
     };
   }
 
-  /** Retires the oldest sheets until so many bytes are free, and returns their number. */
+  /** Retires the oldest deltas until so many bytes are free, and returns their number. */
   private int retire(WriteBatch batch, long excessBytes) throws RocksDBException {
     int retired = 0;
     long left = excessBytes;
-    for (Iterator<Sheet> oldest = sheets.iterator(); left > 0; retired++) {
-      Sheet sheet = oldest.next();
-      for (Recent cursor : sheet.cursors) {
-        if (cursor.logIndex == sheet.logIndex) {
+    for (Iterator<Delta> oldest = deltas.iterator(); left > 0; retired++) {
+      Delta delta = oldest.next();
+      for (Recent cursor : delta.cursors) {
+        if (cursor.logIndex == delta.logIndex) {
           batch.put(rowKey(cursor.key), cursor.value);
         }
       }
-      batch.delete(Rows.numbers(Rows.SHEET, sheet.logIndex));
-      left -= sheet.bytes;
+      batch.delete(Rows.numbers(Rows.DELTA, delta.logIndex));
+      left -= delta.bytes;
     }
     return retired;
   }
 
   private void forget(int retired) {
     for (int i = 0; i < retired; i++) {
-      Sheet sheet = sheets.remove();
-      bytes -= sheet.bytes;
-      for (Recent cursor : sheet.cursors) {
-        if (cursor.logIndex == sheet.logIndex) {
+      Delta delta = deltas.remove();
+      bytes -= delta.bytes;
+      for (Recent cursor : delta.cursors) {
+        if (cursor.logIndex == delta.logIndex) {
           recent.remove(cursor.key);
         }
       }
@@ -140,17 +140,17 @@ final class CursorRows {
 
   private void remember(long logIndex, List<Map.Entry<CursorKey, byte[]>> values) {
     List<Recent> cursors = new ArrayList<>(values.size());
-    long sheetBytes = 0;
+    long deltaBytes = 0;
     for (Map.Entry<CursorKey, byte[]> value : values) {
       Recent cursor = recent.computeIfAbsent(value.getKey(), Recent::new);
       cursor.value = value.getValue();
       cursor.logIndex = logIndex;
       cursors.add(cursor);
-      sheetBytes +=
+      deltaBytes +=
           CURSOR_BYTES + value.getKey().subject().name().length() + value.getValue().length;
     }
-    sheets.add(new Sheet(logIndex, cursors, sheetBytes));
-    bytes += sheetBytes;
+    deltas.add(new Delta(logIndex, cursors, deltaBytes));
+    bytes += deltaBytes;
   }
 
   private static byte[] rowKey(CursorKey key) {
@@ -184,7 +184,7 @@ final class CursorRows {
                 in.readByteArray()));
       }
     } catch (IOException e) {
-      throw new IllegalStateException("a sheet of cursors cannot be decoded", e);
+      throw new IllegalStateException("a delta of cursors cannot be decoded", e);
     }
     return values;
   }

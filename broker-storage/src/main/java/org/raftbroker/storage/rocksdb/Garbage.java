@@ -5,7 +5,7 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.ShardView;
 import org.rocksdb.ColumnFamilyHandle;
@@ -72,10 +72,10 @@ final class Garbage {
   synchronized void write(WriteBatch batch, Changes changes, long deadLetterBytes)
       throws RocksDBException {
     long before = messageBytes + rowBytes;
-    for (Changes.RemovedRun run : changes.retention().removed()) {
+    for (Changes.RemovedRange run : changes.retention().removed()) {
       count(run.subjectNumber(), run.bytes());
     }
-    for (BacklogRun run : changes.archived()) {
+    for (BacklogRange run : changes.archived()) {
       count(run.subjectNumber(), run.bytes());
     }
     for (ShardView.ExpiringMessage message : changes.expiredMessages()) {

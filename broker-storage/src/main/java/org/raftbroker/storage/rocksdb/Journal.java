@@ -96,7 +96,7 @@ final class Journal {
   /** Reads as {@link ShardReader#journal} does, up to {@code end}. */
   @Nullable JournalPage read(
       JournalPosition from, JournalPosition end, Predicate<Subject> wanted, int maxRuns) {
-    List<JournalPage.Run> runs = new ArrayList<>();
+    List<JournalPage.Range> runs = new ArrayList<>();
     JournalPosition[] next = {end.atLeast(from)};
     int[] bytes = {0};
     if (from.compareTo(end) < 0) {
@@ -159,7 +159,7 @@ final class Journal {
       byte[] row,
       JournalPosition from,
       Predicate<Subject> wanted,
-      List<JournalPage.Run> runs) {
+      List<JournalPage.Range> runs) {
     int passed = entry.compareTo(from) < 0 ? from.offset() : 0;
     CodedInputStream in = CodedInputStream.newInstance(row);
     try {
@@ -171,7 +171,7 @@ final class Journal {
         int skipped = Math.max(0, passed - offset);
         if (skipped < count && wanted.test(subject)) {
           runs.add(
-              new JournalPage.Run(
+              new JournalPage.Range(
                   subject,
                   fromId + skipped,
                   fromId + count - 1,

@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.SubjectState;
 
 /**
@@ -49,7 +49,7 @@ final class RecentSubjects {
   }
 
   /** Records that a run was archived; the rest of its subject's new state follows later. */
-  void archived(BacklogRun run) {
+  void archived(BacklogRange run) {
     states.computeIfPresent(run.subject(), (subject, state) -> state.withArchivedId(run.toId()));
   }
 }

@@ -16,7 +16,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.JournalPage;
@@ -134,14 +134,14 @@ class RocksShardReader implements ShardReader {
   }
 
   @Override
-  public Changes.@Nullable ReservedRun reservedRun(Subject subject, long id) {
-    Changes.ReservedRun next = nextReservedRun(subject, id);
+  public Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
+    Changes.ReservedRange next = nextReservedRun(subject, id);
     return next != null && next.fromId() <= id ? next : null;
   }
 
   /** Returns the first reserved run that ends at or after an id; null if there is none. */
-  public Changes.@Nullable ReservedRun nextReservedRun(Subject subject, long fromId) {
-    Changes.ReservedRun[] first = {null};
+  public Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
+    Changes.ReservedRange[] first = {null};
     forEachReservedRun(
         subject,
         fromId,
@@ -153,7 +153,7 @@ class RocksShardReader implements ShardReader {
   }
 
   /** Passes runs from the first that ends at or after an id, until {@code wanted} returns false. */
-  void forEachReservedRun(Subject subject, long fromId, Predicate<Changes.ReservedRun> wanted) {
+  void forEachReservedRun(Subject subject, long fromId, Predicate<Changes.ReservedRange> wanted) {
     SubjectState state = subject(subject);
     if (state == null) {
       return;
@@ -167,7 +167,7 @@ class RocksShardReader implements ShardReader {
         Rows.after(Rows.RESERVED, number),
         row ->
             wanted.test(
-                new Changes.ReservedRun(
+                new Changes.ReservedRange(
                     subject, Rows.number(row.key(), 1), Rows.valueOf(row.value()))));
   }
 
@@ -224,7 +224,7 @@ class RocksShardReader implements ShardReader {
   }
 
   @Override
-  public List<BacklogRun> backlog(long afterIndex, long maxMessages, long maxBytes) {
+  public List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes) {
     return backlog(
         afterIndex,
         new Predicate<>() {
@@ -233,7 +233,7 @@ class RocksShardReader implements ShardReader {
           private long runBytes;
 
           @Override
-          public boolean test(BacklogRun run) {
+          public boolean test(BacklogRange run) {
             boolean full = runMessages >= maxMessages || runBytes >= maxBytes;
             if (full && run.logIndex() != lastIndex) {
               return false;
@@ -247,8 +247,8 @@ class RocksShardReader implements ShardReader {
   }
 
   /** Returns the backlog after a log entry, until {@code wanted} returns false. */
-  List<BacklogRun> backlog(long afterIndex, Predicate<BacklogRun> wanted) {
-    List<BacklogRun> found = new ArrayList<>();
+  List<BacklogRange> backlog(long afterIndex, Predicate<BacklogRange> wanted) {
+    List<BacklogRange> found = new ArrayList<>();
     Map<Long, Subject> names = new HashMap<>();
     // Not from the start of the table, which would step over every row removed so far.
     long first = Math.max(afterIndex, archive().archivedIndex()) + 1;
@@ -258,7 +258,7 @@ class RocksShardReader implements ShardReader {
         Rows.after(Rows.BACKLOG),
         row -> {
           Subject subject = names.computeIfAbsent(Rows.number(row.key(), 1), store::name);
-          BacklogRun run = Rows.backlogRun(subject, row.key(), row.value());
+          BacklogRange run = Rows.backlogRun(subject, row.key(), row.value());
           return wanted.test(run) && found.add(run);
         });
     return found;

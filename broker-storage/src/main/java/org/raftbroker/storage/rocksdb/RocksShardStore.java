@@ -12,7 +12,7 @@ import java.util.function.Consumer;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.OriginState;
@@ -193,12 +193,12 @@ public final class RocksShardStore implements AutoCloseable {
               ByteBuffer.allocate(4).putInt(message.frame().length).array());
         }
       }
-      for (Changes.ReservedRun run : changes.reserved()) {
+      for (Changes.ReservedRange run : changes.reserved()) {
         batch.put(
             Rows.numbers(Rows.RESERVED, numberIn(changes, run.subject()), run.fromId()),
             Rows.value(run.toId()));
       }
-      for (BacklogRun run : changes.backlog()) {
+      for (BacklogRange run : changes.backlog()) {
         batch.put(Rows.backlogKey(run), Rows.backlogValue(run));
       }
       VersionedMap replaced = changes.clusterMap();
@@ -260,11 +260,11 @@ public final class RocksShardStore implements AutoCloseable {
     return before != null && !before.isDeleted();
   }
 
-  private void dropArchived(WriteBatch batch, List<BacklogRun> archived) throws RocksDBException {
-    for (BacklogRun run : archived) {
+  private void dropArchived(WriteBatch batch, List<BacklogRange> archived) throws RocksDBException {
+    for (BacklogRange run : archived) {
       batch.delete(Rows.backlogKey(run));
     }
-    for (BacklogRun run : BacklogRun.joined(archived)) {
+    for (BacklogRange run : BacklogRange.joined(archived)) {
       if (run.messages() >= MIN_RANGE_MESSAGES) {
         deleteMessages(batch, run.subjectNumber(), run.fromId(), run.toId());
       } else if (run.messages() > 0) {
@@ -296,7 +296,7 @@ public final class RocksShardStore implements AutoCloseable {
           Rows.numbers(Rows.SIZE_MARK, numberIn(changes, mark.subject()), mark.id()),
           Rows.value(mark.publishedBytes()));
     }
-    for (Changes.RemovedRun run : retention.removed()) {
+    for (Changes.RemovedRange run : retention.removed()) {
       remove(batch, run);
     }
     for (Map.Entry<Subject, Boolean> entry : retention.removals().entrySet()) {
@@ -317,7 +317,7 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  private void remove(WriteBatch batch, Changes.RemovedRun run) throws RocksDBException {
+  private void remove(WriteBatch batch, Changes.RemovedRange run) throws RocksDBException {
     if (run.messages() >= MIN_RANGE_MESSAGES) {
       deleteMessages(batch, run.subjectNumber(), run.fromId(), run.toId());
     } else if (run.messages() > 0) {
@@ -334,7 +334,7 @@ public final class RocksShardStore implements AutoCloseable {
 
   /** Deletes rows one by one; there are few of them, even if the run of ids is long. */
   private void deleteEach(
-      WriteBatch batch, ColumnFamilyHandle family, byte tag, Changes.RemovedRun run)
+      WriteBatch batch, ColumnFamilyHandle family, byte tag, Changes.RemovedRange run)
       throws RocksDBException {
     List<byte[]> keys =
         db.keys(

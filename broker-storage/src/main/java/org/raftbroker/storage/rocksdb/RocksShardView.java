@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.OriginState;
@@ -70,7 +70,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   }
 
   @Override
-  public List<BacklogRun> backlog(long upToIndex) {
+  public List<BacklogRange> backlog(long upToIndex) {
     return backlog(-1, run -> run.logIndex() <= upToIndex);
   }
 
@@ -111,8 +111,8 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   }
 
   @Override
-  public List<Changes.RemovedRun> unreadable(int maxMessages, long maxBytes) {
-    List<Changes.RemovedRun> runs = new ArrayList<>();
+  public List<Changes.RemovedRange> unreadable(int maxMessages, long maxBytes) {
+    List<Changes.RemovedRange> runs = new ArrayList<>();
     long messagesLeft = maxMessages;
     long bytesLeft = maxBytes;
     for (KnownSubject known : removalsDue(maxMessages)) {
@@ -123,7 +123,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
       if (state.firstId() > state.lastId()) {
         // Nothing is kept, so the state has the sums, and no message must be read.
         runs.add(
-            new Changes.RemovedRun(
+            new Changes.RemovedRange(
                 known.subject(),
                 state.number(),
                 state.kept().removedId() + 1,
@@ -133,7 +133,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
         messagesLeft--;
         continue;
       }
-      Changes.RemovedRun run = unreadable(known, messagesLeft, bytesLeft);
+      Changes.RemovedRange run = unreadable(known, messagesLeft, bytesLeft);
       messagesLeft -= Math.max(1, run.messages());
       bytesLeft -= run.bytes();
       runs.add(run);
@@ -141,7 +141,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
     return runs;
   }
 
-  private Changes.RemovedRun unreadable(KnownSubject known, long maxMessages, long maxBytes) {
+  private Changes.RemovedRange unreadable(KnownSubject known, long maxMessages, long maxBytes) {
     long number = known.state().number();
     long fromId = known.state().kept().removedId() + 1;
     long[] toId = {known.state().firstId() - 1};
@@ -160,7 +160,8 @@ final class RocksShardView extends RocksShardReader implements ShardView {
           bytes[0] += row.value().length;
           return true;
         });
-    return new Changes.RemovedRun(known.subject(), number, fromId, toId[0], messages[0], bytes[0]);
+    return new Changes.RemovedRange(
+        known.subject(), number, fromId, toId[0], messages[0], bytes[0]);
   }
 
   @Override

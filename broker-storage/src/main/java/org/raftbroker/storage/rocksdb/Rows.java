@@ -11,7 +11,7 @@ import java.util.List;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.Outcome;
@@ -50,8 +50,8 @@ import org.raftbroker.storage.VersionedMap;
  * J time logIndex                      the ids that an entry gave to messages: {@link Journal}
  * H                                    from where on the journal is complete
  * Q name                               group
- * U epoch subject                      cursor of a group, unless a sheet has a newer one
- * W logIndex                           sheet: the cursors that an entry changed: {@link CursorRows}
+ * U epoch subject                      cursor of a group, unless a delta has a newer one
+ * W logIndex                           delta: the cursors that an entry changed: {@link CursorRows}
  * Y epoch subject 0 id                 why the last attempt of an unsettled message failed
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               its body and headers
@@ -82,7 +82,7 @@ final class Rows {
   static final byte HORIZON = 'H';
   static final byte GROUP = 'Q';
   static final byte CURSOR = 'U';
-  static final byte SHEET = 'W';
+  static final byte DELTA = 'W';
   static final byte REASON = 'Y';
   static final byte DEAD_LETTER = 'E';
   static final byte DEAD_CONTENT = 'F';
@@ -242,11 +242,11 @@ final class Rows {
     return ByteBuffer.allocate(10).put(ORIGIN).putLong(origin).put((byte) slot).array();
   }
 
-  static byte[] backlogKey(BacklogRun run) {
+  static byte[] backlogKey(BacklogRange run) {
     return numbers(BACKLOG, run.logIndex(), run.subjectNumber(), run.fromId());
   }
 
-  static byte[] backlogValue(BacklogRun run) {
+  static byte[] backlogValue(BacklogRange run) {
     return ByteBuffer.allocate(24)
         .putLong(run.toId())
         .putLong(run.messages())
@@ -254,9 +254,9 @@ final class Rows {
         .array();
   }
 
-  static BacklogRun backlogRun(Subject subject, byte[] key, byte[] value) {
+  static BacklogRange backlogRun(Subject subject, byte[] key, byte[] value) {
     ByteBuffer in = ByteBuffer.wrap(value);
-    return new BacklogRun(
+    return new BacklogRange(
         number(key, 0),
         subject,
         number(key, 1),

@@ -26,7 +26,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.RandomMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.testservers.NeedsCassandra;
 
 /** Tests with a real Cassandra. Each test uses its own subjects. */
@@ -278,7 +278,7 @@ final class CassandraArchiveTest {
     for (int round = 0; round < 3; round++) { // the archive learns the sizes of messages
       assertSame(read(subject, 1, 3_000, 1), written.subList(0, 1), 1);
       assertThat(read(subject, 1, 3_000, 10 * each).completeTo()).isBetween(9L, 11L);
-      MessageRun run = read(subject, 100, 3_000, 2_000 * each);
+      MessageRange run = read(subject, 100, 3_000, 2_000 * each);
       assertThat(run.completeTo()).isBetween(2_000L, 2_110L);
       assertSame(run, written.subList(99, (int) run.completeTo()), run.completeTo());
       assertSame(read(subject, 2_990, 3_000, ALL), written.subList(2_989, 3_000), 3_000);
@@ -297,13 +297,13 @@ final class CassandraArchiveTest {
 
     List<StoredMessage> found = new ArrayList<>();
     for (long from = 1; from <= 10_000; ) {
-      MessageRun run = read(subject, from, 10_000, 20_000);
+      MessageRange run = read(subject, from, 10_000, 20_000);
       assertThat(run.completeTo()).isGreaterThanOrEqualTo(from);
       found.addAll(run.messages());
       from = run.completeTo() + 1;
     }
 
-    assertSame(new MessageRun(found, 10_000), written, 10_000);
+    assertSame(new MessageRange(found, 10_000), written, 10_000);
   }
 
   @Test
@@ -485,7 +485,7 @@ final class CassandraArchiveTest {
     return message;
   }
 
-  private static MessageRun read(Subject subject, long fromId, long toId, int maxBytes) {
+  private static MessageRange read(Subject subject, long fromId, long toId, int maxBytes) {
     return archive.read(subject, fromId, toId, maxBytes).join();
   }
 
@@ -497,7 +497,7 @@ final class CassandraArchiveTest {
     return session.execute(String.format(query, config.keyspace())).one();
   }
 
-  private static void assertSame(MessageRun run, List<StoredMessage> expected, long completeTo) {
+  private static void assertSame(MessageRange run, List<StoredMessage> expected, long completeTo) {
     assertThat(run.messages().stream().map(StoredMessage::id))
         .containsExactlyElementsOf(expected.stream().map(StoredMessage::id).toList());
     for (int i = 0; i < expected.size(); i++) {

@@ -24,7 +24,7 @@ import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.testservers.NeedsPostgres;
 
@@ -55,32 +55,32 @@ final class PostgresCatalogTest {
 
     catalog.record(
         new ArchiveStep(
-            1, life(1), 42, List.of(orders), List.of(new ReservedRun(ORDERS, 7, 8)), 17, NOW));
+            1, life(1), 42, List.of(orders), List.of(new ReservedRange(ORDERS, 7, 8)), 17, NOW));
 
     assertThat(catalog.shard(1)).contains(new ArchivedShard(1, 1, 42, NOW, 17, 1));
     assertThat(catalog.subjects(1, "", 10)).containsExactly(orders);
     assertThat(catalog.subjects(2, "", 10)).isEmpty();
-    assertThat(reserved(ORDERS)).containsExactly(new ReservedRun(ORDERS, 7, 8));
+    assertThat(reserved(ORDERS)).containsExactly(new ReservedRange(ORDERS, 7, 8));
   }
 
   @Test
   void laterStepHasTheLastWordButNeverLowersAHeadOrShortensARun() {
     catalog.open(0, life(1), 0);
-    record(10, List.of(subject("orders", 20, 5)), new ReservedRun(ORDERS, 3, 9));
+    record(10, List.of(subject("orders", 20, 5)), new ReservedRange(ORDERS, 3, 9));
 
-    record(11, List.of(subject("orders", 19, 6)), new ReservedRun(ORDERS, 3, 4));
+    record(11, List.of(subject("orders", 19, 6)), new ReservedRange(ORDERS, 3, 4));
 
     assertThat(catalog.subjects(0, "", 10)).containsExactly(subject("orders", 20, 6));
-    assertThat(reserved(ORDERS)).containsExactly(new ReservedRun(ORDERS, 3, 9));
+    assertThat(reserved(ORDERS)).containsExactly(new ReservedRange(ORDERS, 3, 9));
   }
 
   @Test
   void runThatCameTwiceInOneStepHasItsLongestForm() {
     catalog.open(0, life(1), 0);
 
-    record(1, List.of(), new ReservedRun(ORDERS, 3, 9), new ReservedRun(ORDERS, 3, 12));
+    record(1, List.of(), new ReservedRange(ORDERS, 3, 9), new ReservedRange(ORDERS, 3, 12));
 
-    assertThat(reserved(ORDERS)).containsExactly(new ReservedRun(ORDERS, 3, 12));
+    assertThat(reserved(ORDERS)).containsExactly(new ReservedRange(ORDERS, 3, 12));
   }
 
   @Test
@@ -89,7 +89,7 @@ final class PostgresCatalogTest {
     record(10, List.of(subject("orders", 20, 8)));
     ArchivedShard recorded = catalog.shard(0).orElseThrow();
 
-    record(10, List.of(subject("orders", 30, 9)), new ReservedRun(ORDERS, 1, 2));
+    record(10, List.of(subject("orders", 30, 9)), new ReservedRange(ORDERS, 1, 2));
     record(9, List.of(subject("other", 1, 1)));
 
     assertThat(catalog.shard(0)).contains(recorded);
@@ -181,7 +181,7 @@ final class PostgresCatalogTest {
 
     assertThat(catalog.subjects(0, "", 10))
         .containsExactly(archived(ORDERS, 107, 107, 5, 33, 5, 30));
-    assertThat(reserved(ORDERS)).containsExactly(new ReservedRun(ORDERS, 6, 107));
+    assertThat(reserved(ORDERS)).containsExactly(new ReservedRange(ORDERS, 6, 107));
   }
 
   @Test
@@ -289,8 +289,8 @@ final class PostgresCatalogTest {
         1,
         names.stream().map(name -> subject(name, 3, 2)).toList(),
         names.stream()
-            .map(name -> new ReservedRun(new Subject(name), 3, 3))
-            .toArray(ReservedRun[]::new));
+            .map(name -> new ReservedRange(new Subject(name), 3, 3))
+            .toArray(ReservedRange[]::new));
 
     assertThat(catalog.subjects(0, "", 100))
         .extracting(subject -> subject.subject().name())
@@ -394,7 +394,7 @@ final class PostgresCatalogTest {
         .startsWith("Every subject");
   }
 
-  private List<ReservedRun> reserved(Subject subject) {
+  private List<ReservedRange> reserved(Subject subject) {
     return catalog.reserved(List.of(subject)).getOrDefault(subject, List.of());
   }
 
@@ -403,7 +403,7 @@ final class PostgresCatalogTest {
     return new Incarnation(number, 77);
   }
 
-  private Object record(long index, List<ArchivedSubject> subjects, ReservedRun... runs) {
+  private Object record(long index, List<ArchivedSubject> subjects, ReservedRange... runs) {
     catalog.record(new ArchiveStep(0, life(1), index, subjects, List.of(runs), 0, NOW));
     return index;
   }

@@ -22,7 +22,7 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/** Compares the cursors of a real store with a map, while sheets retire and epochs end. */
+/** Compares the cursors of a real store with a map, while deltas retire and epochs end. */
 final class CursorRowsTest {
 
   private static final Group GROUP =
@@ -71,7 +71,7 @@ final class CursorRowsTest {
   }
 
   @Test
-  void aBusyCursorHasNoRowAndSheetsDoNotPileUp() throws RocksDBException {
+  void aBusyCursorHasNoRowAndDeltasDoNotPileUp() throws RocksDBException {
     CursorRows rows = new CursorRows(store.db, 3_000);
     write(rows, Map.of(key(1, 1), 7L), List.of());
 
@@ -80,7 +80,7 @@ final class CursorRowsTest {
     }
 
     assertThat(keys(Rows.CURSOR)).map(key -> Rows.text(key, 1)).containsExactly("s1");
-    assertThat(keys(Rows.SHEET)).hasSizeBetween(1, 20);
+    assertThat(keys(Rows.DELTA)).hasSizeBetween(1, 20);
   }
 
   private List<byte[]> keys(byte tag) {

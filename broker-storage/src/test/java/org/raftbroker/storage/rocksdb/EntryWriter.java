@@ -10,10 +10,10 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.NewKey;
-import org.raftbroker.storage.Changes.ReservedRun;
+import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.KeyState;
@@ -30,14 +30,14 @@ final class EntryWriter {
   private final long timeMillis;
   private final Map<Subject, SubjectState> subjects = new LinkedHashMap<>();
   private final List<StoredMessage> messages = new ArrayList<>();
-  private final List<ReservedRun> reserved = new ArrayList<>();
+  private final List<ReservedRange> reserved = new ArrayList<>();
   private final Map<Long, OriginState> origins = new LinkedHashMap<>();
   private final List<Long> forgottenOrigins = new ArrayList<>();
   private final List<NewKey> keys = new ArrayList<>();
   private List<ShardView.ExpiringMessage> expiredMessages = List.of();
   private List<ShardView.ExpiringKeys> expiredKeys = List.of();
-  private final List<BacklogRun> backlog = new ArrayList<>();
-  private List<BacklogRun> archived = List.of();
+  private final List<BacklogRange> backlog = new ArrayList<>();
+  private List<BacklogRange> archived = List.of();
   private ArchiveState archive;
   private long lastNumber;
 
@@ -66,7 +66,8 @@ final class EntryWriter {
             message, id, timeMillis, expiresAtMillis, state.head().messageId(), checksum);
     messages.add(new StoredMessage(subject, id, expiresAtMillis, frame));
     toBacklog(
-        new BacklogRun(store.appliedIndex() + 1, subject, state.number(), id, id, 1, frame.length));
+        new BacklogRange(
+            store.appliedIndex() + 1, subject, state.number(), id, id, 1, frame.length));
     subjects.put(subject, state.withMessage(id, checksum, frame.length));
     return this;
   }
@@ -75,10 +76,10 @@ final class EntryWriter {
     SubjectState state = state(subject);
     long from = state.head().reservedFrom() == 0 ? state.lastId() + 1 : state.head().reservedFrom();
     long to = state.lastId() + count;
-    reserved.add(new ReservedRun(subject, from, to));
+    reserved.add(new ReservedRange(subject, from, to));
     subjects.put(subject, state.withReserved(from, to));
     toBacklog(
-        new BacklogRun(
+        new BacklogRange(
             store.appliedIndex() + 1, subject, state.number(), state.lastId() + 1, to, 0, 0));
     return this;
   }
@@ -90,7 +91,7 @@ final class EntryWriter {
 
   EntryWriter markArchived(long upToIndex) {
     archived = store.view().backlog(upToIndex);
-    for (BacklogRun run : archived) {
+    for (BacklogRange run : archived) {
       archive = archive.without(run);
       subjects.put(run.subject(), state(run.subject()).withArchived(run));
     }
@@ -99,7 +100,7 @@ final class EntryWriter {
   }
 
   /** In these tests, each id is a separate run. */
-  private void toBacklog(BacklogRun run) {
+  private void toBacklog(BacklogRange run) {
     if (archive.open()) {
       archive = archive.with(run);
       backlog.add(run);

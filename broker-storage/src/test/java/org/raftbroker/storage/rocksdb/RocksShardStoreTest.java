@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.BacklogRun;
+import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
@@ -517,7 +517,7 @@ final class RocksShardStoreTest {
       assertThat(store.reader().head(INVOICES)).isEqualTo(count);
       assertThat(store.reader().archive().backlogMessages()).isEqualTo(1);
       assertThat(store.reader().backlog(-1, 1_000, 1_000_000))
-          .extracting(BacklogRun::logIndex)
+          .extracting(BacklogRange::logIndex)
           .containsExactly(2L);
       store.close();
       store = stores.open(directory.resolve("store"));
@@ -536,10 +536,10 @@ final class RocksShardStoreTest {
     }
 
     assertThat(store.reader().backlog(-1, 1, 1_000_000))
-        .extracting(BacklogRun::logIndex)
+        .extracting(BacklogRange::logIndex)
         .containsExactly(1L, 1L, 1L);
     assertThat(store.reader().backlog(-1, 4, 1_000_000))
-        .extracting(BacklogRun::logIndex)
+        .extracting(BacklogRange::logIndex)
         .containsExactly(1L, 1L, 1L, 2L, 2L, 2L);
     assertThat(store.reader().backlog(-1, 1_000, 1)).hasSize(3);
     assertThat(store.reader().backlog(-1, 1_000, 1_000_000)).hasSize(12);

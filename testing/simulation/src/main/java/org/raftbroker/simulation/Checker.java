@@ -46,7 +46,7 @@ final class Checker {
   private final Map<Job, History> histories = new HashMap<>();
   private final Map<Long, Grant> grants = new HashMap<>();
   private final Map<List<Object>, Term> terms = new HashMap<>();
-  private final Map<Object, Holder> holders = new HashMap<>();
+  private final Map<Object, PeerIdentity> holders = new HashMap<>();
   private long latestMillis;
 
   /** One message in one group. */
@@ -73,7 +73,7 @@ final class Checker {
 
   private record Grant(Term term, long nanos, long untilNanos) {}
 
-  private record Holder(long token, String worker) {}
+  private record PeerIdentity(long token, String worker) {}
 
   Checker(World world) {
     this.world = world;
@@ -218,7 +218,8 @@ final class Checker {
     if (own.untilNanos <= world.nanos()) {
       return;
     }
-    Holder other = holders.put(exclusive(group, lease), new Holder(lease.getToken(), worker));
+    PeerIdentity other =
+        holders.put(exclusive(group, lease), new PeerIdentity(lease.getToken(), worker));
     if (other == null
         || other.token == lease.getToken()
         || grant(other.token).untilNanos <= world.nanos()) {
@@ -237,7 +238,7 @@ final class Checker {
   }
 
   void lettingGo(String group, String worker, Lease lease) {
-    holders.remove(exclusive(group, lease), new Holder(lease.getToken(), worker));
+    holders.remove(exclusive(group, lease), new PeerIdentity(lease.getToken(), worker));
   }
 
   /** Returns what only one worker may hold. */

@@ -20,14 +20,14 @@ import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.engine.subscription.Feeds;
 import org.raftbroker.engine.subscription.pattern.Matches;
-import org.raftbroker.engine.subscription.pattern.Wildcards;
+import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
-import org.raftbroker.proto.peer.MatchAnswer;
-import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
+import org.raftbroker.proto.peer.MatchRequest;
+import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.GroupCommitConfig;
@@ -41,7 +41,7 @@ import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
 /** The real parts of one process of a node, connected as {@code BrokerNode} connects them. */
-final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, CommitObserver {
+final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewhere, CommitObserver {
   /** So little that every group gets the smallest limits, which a thousand subjects exceed. */
   private static final long GROUP_HEAP_BYTES = 64 * 1024;
 
@@ -51,7 +51,7 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
   final Shards shards;
   final Groups groups;
   final CursorDelivery delivery;
-  final Wildcards patterns;
+  final PatternDelivery patterns;
 
   private final Cluster cluster;
   private final Node node;
@@ -89,7 +89,7 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
         new CursorDelivery(
             shards, feeds, DeliveryConfig.DEFAULT, node, scheduler, (messages, bytes) -> {});
     matches = new Matches(replicated, scheduler);
-    patterns = new Wildcards(shards, matches, this, node, scheduler, (messages, bytes) -> {});
+    patterns = new PatternDelivery(shards, matches, this, node, scheduler, (messages, bytes) -> {});
     dispatchers = new Dispatchers(replicated, node, scheduler, GROUP_HEAP_BYTES);
     groups = new Groups(new Leaders(node.id, shards, dispatchers, this, scheduler), node);
   }
@@ -169,8 +169,8 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
   }
 
   @Override
-  public CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question) {
-    return call(memberId, other -> other.dispatchers.get(question.getShard()).ask(question));
+  public CompletableFuture<GroupResponse> askLeader(String memberId, GroupRequest request) {
+    return call(memberId, other -> other.dispatchers.get(request.getShard()).ask(request));
   }
 
   @Override
@@ -186,10 +186,10 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
             getClass().getClassLoader(),
             new Class<?>[] {ShardQueries.class},
             (proxy, method, arguments) -> {
-              if (!method.getName().equals("standing")) {
+              if (!method.getName().equals("raftState")) {
                 throw allShardsAreHere();
               }
-              return call(memberId, other -> other.replicated.get(shard).local().standing());
+              return call(memberId, other -> other.replicated.get(shard).local().raftState());
             });
   }
 
@@ -205,7 +205,7 @@ final class Engine implements Peers, RemoteDispatchers, Wildcards.Elsewhere, Com
   }
 
   @Override
-  public CompletableFuture<MatchAnswer> read(String memberId, MatchQuestion question) {
+  public CompletableFuture<MatchResponse> read(String memberId, MatchRequest request) {
     throw allShardsAreHere();
   }
 

@@ -18,10 +18,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.raft.Standing;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Entry;
@@ -268,8 +268,8 @@ final class SimulatedRaft {
     }
 
     @Override
-    public Standing standing() {
-      return new Standing(term, leads, store.appliedIndex(), Set.copyOf(Node.IDS), Set.of());
+    public RaftState raftState() {
+      return new RaftState(term, leads, store.appliedIndex(), Set.copyOf(Node.IDS), Set.of());
     }
 
     @Override

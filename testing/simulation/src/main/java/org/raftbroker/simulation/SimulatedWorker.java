@@ -60,7 +60,7 @@ final class SimulatedWorker {
     this.cluster = cluster;
     this.world = cluster.world;
     this.hasFaults = hasFaults;
-this.slowShare = world.chance(0.25) ? 0.7 : 0.04;
+    this.slowShare = world.chance(0.25) ? 0.7 : 0.04;
     this.process = new SimulatedProcess(world, host);
     long session = world.random.nextLong() | 1;
     this.identity =

@@ -12,8 +12,8 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.time.Scheduler;
@@ -86,14 +86,14 @@ public final class Dispatcher {
   /**
    * Responds with everything that was acknowledged before the call; a refusal is a normal response.
    */
-  public CompletableFuture<GroupAnswer> ask(GroupQuestion request) {
-    CompletableFuture<GroupAnswer> response = new CompletableFuture<>();
+  public CompletableFuture<GroupResponse> ask(GroupRequest request) {
+    CompletableFuture<GroupResponse> response = new CompletableFuture<>();
     whileLeading(
         served -> new GroupRequests(served, counter).handle(request, response),
         response::completeExceptionally);
     return response.exceptionally(
         failure ->
-            GroupAnswer.newBuilder()
+            GroupResponse.newBuilder()
                 .setRefusal(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE).toProto())
                 .build());
   }

@@ -164,7 +164,7 @@ final class GroupQueues {
       return;
     }
     long nowMillis = term.millis();
-    for (JournalPage.Run range : page.runs()) {
+    for (JournalPage.Range range : page.ranges()) {
       queuesBySubject.forEachMatch(
           range.subject(), queue -> queue.published(range.subject(), range.toId(), nowMillis));
     }

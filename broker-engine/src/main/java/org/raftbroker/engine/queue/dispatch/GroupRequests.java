@@ -12,8 +12,8 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.SubjectId;
 import org.raftbroker.proto.log.LogDeadLetter;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.storage.ShardReader;
@@ -23,7 +23,7 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
   /** After this time, a description has the previous count. */
   private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(2);
 
-  void handle(GroupQuestion request, CompletableFuture<GroupAnswer> response) {
+  void handle(GroupRequest request, CompletableFuture<GroupResponse> response) {
     queues.term.failOnEnd(response);
     Runnable respond =
         () -> {
@@ -41,9 +41,9 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
     }
   }
 
-  private CompletableFuture<GroupAnswer.Builder> find(GroupQuestion request) {
-    GroupAnswer.Builder found = GroupAnswer.newBuilder();
-    return switch (request.getQuestionCase()) {
+  private CompletableFuture<GroupResponse.Builder> find(GroupRequest request) {
+    GroupResponse.Builder found = GroupResponse.newBuilder();
+    return switch (request.getQueryCase()) {
       case GET ->
           get(request.getGroup(), request.getGet().getCount()).thenApply(found::addAllGroups);
       case LIST ->
@@ -86,7 +86,7 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
                 .deadLetter(group(request), Subject.accepted(which.getSubject()), which.getId());
         yield completedFuture(letter == null ? found : found.addDeadLetters(letter));
       }
-      case QUESTION_NOT_SET ->
+      case QUERY_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST, "this node does not know this type of request");
     };
@@ -96,11 +96,11 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
     return queues.term.reader;
   }
 
-  private Group group(GroupQuestion request) {
+  private Group group(GroupRequest request) {
     return queues.group(request.getGroup(), request.getGroupId());
   }
 
-  private Step step(GroupQuestion request) {
+  private Step step(GroupRequest request) {
     Step step = CommandCodec.step(request.getStep());
     Subject subject = step.subject();
     long head = reader().head(subject);

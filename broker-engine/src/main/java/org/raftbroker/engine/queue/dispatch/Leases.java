@@ -28,7 +28,7 @@ import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 
 /**
  * The batches that workers hold in one group, from their grant or claim until they are settled or
@@ -334,7 +334,7 @@ final class Leases {
     pendingLetters.clear();
   }
 
-  private static Step deadLetterStep(PendingLetter pending, MessageRun read) {
+  private static Step deadLetterStep(PendingLetter pending, MessageRange read) {
     LogDeadLetter letter = pending.letter;
     if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
       return Step.ack(

@@ -4,8 +4,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 
 /** Reaches the dispatchers of other nodes. Any thread; nothing blocks. */
 public interface RemoteDispatchers {
@@ -15,5 +15,5 @@ public interface RemoteDispatchers {
   Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames);
 
   /** Calls {@link Dispatcher#ask} at a member. Fails if no response arrives in time. */
-  CompletableFuture<GroupAnswer> askLeader(String memberId, GroupQuestion question);
+  CompletableFuture<GroupResponse> askLeader(String memberId, GroupRequest request);
 }

@@ -10,8 +10,8 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.SubjectPattern;
-import org.raftbroker.proto.peer.MatchAnswer;
-import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.MatchRequest;
+import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.ApplyListener;
@@ -43,57 +43,57 @@ public final class Matches implements ApplyListener, AutoCloseable {
   static final Duration WAIT = Duration.ofSeconds(3);
 
   private final List<ReplicatedShard> shards;
-  private final List<Arrivals> arrivals;
+  private final List<JournalWaiters> waiters;
   private final Scheduler reads;
 
-  /** Their own threads, because sweeps wait for the archive. */
-  private final Scheduler sweeps;
+  /** Their own threads, because scans wait for the archive. */
+  private final Scheduler scans;
 
   public Matches(List<ReplicatedShard> shards, Scheduler scheduler) {
     this.reads = scheduler.fork("pattern-read", 2);
-    this.sweeps = scheduler.fork("pattern-sweep", 2);
+    this.scans = scheduler.fork("pattern-scan", 2);
     this.shards = List.copyOf(shards);
-    this.arrivals = shards.stream().map(shard -> new Arrivals()).toList();
+    this.waiters = shards.stream().map(shard -> new JournalWaiters()).toList();
   }
 
   /**
    * Returns the next messages after a position, including expired ones; a refusal is a normal
    * answer.
    */
-  public CompletableFuture<MatchAnswer> read(MatchQuestion question) {
-    return completedFuture(question)
+  public CompletableFuture<MatchResponse> read(MatchRequest request) {
+    return completedFuture(request)
         .thenComposeAsync(this::readNow, reads)
         .exceptionally(Matches::refusal);
   }
 
-  private static MatchAnswer refusal(Throwable failure) {
+  private static MatchResponse refusal(Throwable failure) {
     if (BrokerException.reasonOf(failure) == null
         && !(failure.getCause() instanceof StoreException)) {
       log.atError().setCause(failure).log("reading a pattern failed unexpectedly");
     }
-    return MatchAnswer.newBuilder()
+    return MatchResponse.newBuilder()
         .setRefusal(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE).toProto())
         .build();
   }
 
-  private CompletableFuture<MatchAnswer> readNow(MatchQuestion question) {
-    ReplicatedShard shard = Shards.get(shards, question.getShard());
+  private CompletableFuture<MatchResponse> readNow(MatchRequest request) {
+    ReplicatedShard shard = Shards.get(shards, request.getShard());
     if (!shard.servesHere()) {
       throw new BrokerException(
           Reason.REPLICA_UNAVAILABLE,
           "no replica of shard " + shard.number() + " serves; retry later, or at another node");
     }
-    if (!question.hasFrom()) {
+    if (!request.hasFrom()) {
       return shard
           .local()
           .readBarrier()
           .thenApply(done -> nothingBefore(shard.reader().journalEnd()));
     }
-    SubjectPattern pattern = SubjectPattern.accepted(question.getPattern());
-    ShardPosition from = question.getFrom();
+    SubjectPattern pattern = SubjectPattern.accepted(request.getPattern());
+    ShardPosition from = request.getFrom();
     return from.getUntilMillis() != 0
         ? reach(shard, from.getUntilMillis())
-            .thenApplyAsync(reached -> new SweepRead(shard, pattern, from).messages(), sweeps)
+            .thenApplyAsync(reached -> new ScanRead(shard, pattern, from).messages(), scans)
         : follow(
             shard,
             pattern,
@@ -101,25 +101,25 @@ public final class Matches implements ApplyListener, AutoCloseable {
             true);
   }
 
-  private CompletableFuture<MatchAnswer> follow(
+  private CompletableFuture<MatchResponse> follow(
       ReplicatedShard shard, SubjectPattern pattern, JournalPosition from, boolean mayWait) {
     // Before the read, so that no entry falls between the two.
-    Arrivals.Arrival arrival = arrivals.get(shard.number()).await(pattern);
+    JournalWaiters.Waiter waiter = waiters.get(shard.number()).await(pattern);
     boolean waits = false;
     try {
-      JournalPage page = shard.reader().journal(from, pattern::matches, JournalRead.MAX_RUNS);
+      JournalPage page = shard.reader().journal(from, pattern::matches, JournalRead.MAX_RANGES);
       if (page == null) {
         return completedFuture(
-            MatchAnswer.newBuilder()
-                .setNext(SweepRead.since(from.timeMillis(), shard.reader()))
+            MatchResponse.newBuilder()
+                .setNext(ScanRead.since(from.timeMillis(), shard.reader()))
                 .build());
       }
-      waits = mayWait && page.runs().isEmpty() && page.isLast();
+      waits = mayWait && page.ranges().isEmpty() && page.isLast();
       if (!waits) {
         return new JournalRead(shard, page).messages();
       }
-      Scheduler.Timer timeout = reads.schedule(WAIT, arrival::close);
-      return arrival
+      Scheduler.Timer timeout = reads.schedule(WAIT, waiter::close);
+      return waiter
           .position()
           .thenComposeAsync(
               quietUpTo -> {
@@ -129,20 +129,20 @@ public final class Matches implements ApplyListener, AutoCloseable {
               reads);
     } finally {
       if (!waits) {
-        arrival.close();
+        waiter.close();
       }
     }
   }
 
-  /** Catches up if a sweep began at a replica that was further. */
+  /** Catches up if a scan began at a replica that was further. */
   private static CompletableFuture<Void> reach(ReplicatedShard shard, long timeMillis) {
     return shard.reader().lastTimeMillis() < timeMillis
         ? shard.local().readBarrier()
         : completedFuture(null);
   }
 
-  private static MatchAnswer nothingBefore(JournalPosition next) {
-    return MatchAnswer.newBuilder().setNext(toProto(next)).build();
+  private static MatchResponse nothingBefore(JournalPosition next) {
+    return MatchResponse.newBuilder().setNext(toProto(next)).build();
   }
 
   static ShardPosition toProto(JournalPosition position) {
@@ -164,7 +164,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
   @Override
   public void onApplied(int shard, List<StoredMessage> messages) {
     try {
-      arrivals.get(shard).applied(messages, shards.get(shard).reader()::journalEnd);
+      waiters.get(shard).applied(messages, shards.get(shard).reader()::journalEnd);
     } catch (StoreException e) {
       onSkippedAhead(shard); // it does not serve, so its readers must look for themselves
     }
@@ -172,7 +172,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
 
   @Override
   public void onSkippedAhead(int shard) {
-    arrivals.get(shard).skippedAhead();
+    waiters.get(shard).skippedAhead();
   }
 
   @Override
@@ -183,6 +183,6 @@ public final class Matches implements ApplyListener, AutoCloseable {
   @Override
   public void close() {
     reads.close();
-    sweeps.close();
+    scans.close();
   }
 }

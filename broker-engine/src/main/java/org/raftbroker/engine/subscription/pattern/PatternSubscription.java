@@ -11,8 +11,8 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
-import org.raftbroker.proto.peer.MatchAnswer;
-import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.MatchRequest;
+import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.PatternPosition;
 import org.raftbroker.proto.peer.ShardPosition;
@@ -27,7 +27,7 @@ public final class PatternSubscription {
 
   final SubjectPattern pattern;
 
-  private final Wildcards wildcards;
+  private final PatternDelivery patterns;
   private final Outbound outbound;
   private final boolean progress;
   private final PatternPosition.Builder position;
@@ -37,17 +37,17 @@ public final class PatternSubscription {
   private volatile boolean closed;
 
   PatternSubscription(
-      Wildcards wildcards,
+      PatternDelivery patterns,
       SubjectPattern pattern,
       PatternPosition from,
       boolean progress,
       Outbound outbound) {
-    this.wildcards = wildcards;
+    this.patterns = patterns;
     this.pattern = pattern;
     this.position = from.toBuilder();
     this.progress = progress;
     this.outbound = outbound;
-    this.sentNanos = wildcards.scheduler.nanoTime();
+    this.sentNanos = patterns.scheduler.nanoTime();
     idle.set(0, from.getShardsCount());
   }
 
@@ -64,9 +64,9 @@ public final class PatternSubscription {
       idle.clear(shard);
       int number = shard;
       var unused =
-          wildcards
+          patterns
               .read(
-                  MatchQuestion.newBuilder()
+                  MatchRequest.newBuilder()
                       .setShard(shard)
                       .setPattern(pattern.toString())
                       .setFrom(position.getShards(shard))
@@ -83,8 +83,8 @@ public final class PatternSubscription {
     }
   }
 
-  private void send(int shard, MatchAnswer answer) {
-    long nowMillis = wildcards.clock.millis();
+  private void send(int shard, MatchResponse answer) {
+    long nowMillis = patterns.clock.millis();
     int sent = 0;
     long bytes = 0;
     boolean isCut = false;
@@ -112,9 +112,9 @@ public final class PatternSubscription {
       position.setShards(shard, answer.getNext());
     }
     if (sent > 0) {
-      sentNanos = wildcards.scheduler.nanoTime();
-      wildcards.observer.onDelivered(sent, bytes);
-    } else if (wildcards.scheduler.nanoTime() - sentNanos > PROGRESS_NANOS) {
+      sentNanos = patterns.scheduler.nanoTime();
+      patterns.observer.onDelivered(sent, bytes);
+    } else if (patterns.scheduler.nanoTime() - sentNanos > PROGRESS_NANOS) {
       sendProgress();
     }
     outbound.flush();
@@ -124,7 +124,7 @@ public final class PatternSubscription {
 
   private void sendProgress() {
     if (progress && isReady()) {
-      sentNanos = wildcards.scheduler.nanoTime();
+      sentNanos = patterns.scheduler.nanoTime();
       outbound.sendBroadcast(
           MessageResponse.newBuilder()
               .setProgress(Progress.getDefaultInstance())
@@ -161,6 +161,6 @@ public final class PatternSubscription {
   /** Ends it without telling the client. Any thread. */
   public void cancel() {
     closed = true;
-    wildcards.remove(this);
+    patterns.remove(this);
   }
 }

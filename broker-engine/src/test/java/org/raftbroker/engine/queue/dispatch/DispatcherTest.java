@@ -48,14 +48,14 @@ import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.Attach;
-import org.raftbroker.proto.peer.DeadLettersQuestion;
+import org.raftbroker.proto.peer.DeadLettersQuery;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
-import org.raftbroker.proto.peer.GetGroupQuestion;
-import org.raftbroker.proto.peer.GroupAnswer;
-import org.raftbroker.proto.peer.GroupQuestion;
+import org.raftbroker.proto.peer.GetGroupQuery;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
@@ -167,7 +167,7 @@ final class DispatcherTest {
         .map(Lease::getId, Lease::getAttempt)
         .containsExactly(tuple(2L, 1), tuple(3L, 1));
     assertThat(
-            ask(question -> question.setDeadLetters(DeadLettersQuestion.newBuilder().setLimit(9)))
+            ask(request -> request.setDeadLetters(DeadLettersQuery.newBuilder().setLimit(9)))
                 .getDeadLettersList())
         .map(
             LogDeadLetter::getId,
@@ -509,7 +509,7 @@ final class DispatcherTest {
         .map(
             step ->
                 dispatcher.ask(
-                    GroupQuestion.newBuilder()
+                    GroupRequest.newBuilder()
                         .setGroup("g")
                         .setGroupId(GROUP_ID)
                         .setStep(step)
@@ -629,8 +629,8 @@ final class DispatcherTest {
   private void replace(long revision, LogGroupSettings.Builder settings) {
     Group group = new Group("g", settings.build(), GROUP_ID, GROUP_ID, revision + 1, 1, 0, 0);
     assertThat(
-            ask(question ->
-                    question.setReplace(
+            ask(request ->
+                    request.setReplace(
                         CommandCodec.toProto(new ReplaceGroup("g", revision, group))))
                 .getApplied())
         .isTrue();
@@ -644,19 +644,19 @@ final class DispatcherTest {
         .atMost(BOUND)
         .until(
             () ->
-                ask(question -> question.setGet(GetGroupQuestion.newBuilder().setCount(true)))
+                ask(request -> request.setGet(GetGroupQuery.newBuilder().setCount(true)))
                     .getGroups(0),
             state -> state.getCount().getCountedAtMillis() >= askedMillis);
   }
 
-  private GroupAnswer step(Step.Kind kind, long id) {
+  private GroupResponse step(Step.Kind kind, long id) {
     return ask(
-        question -> question.setStep(CommandCodec.toProto(Step.of(kind, new Subject("a"), id))));
+        request -> request.setStep(CommandCodec.toProto(Step.of(kind, new Subject("a"), id))));
   }
 
-  private GroupAnswer ask(UnaryOperator<GroupQuestion.Builder> question) {
+  private GroupResponse ask(UnaryOperator<GroupRequest.Builder> request) {
     return dispatcher
-        .ask(question.apply(GroupQuestion.newBuilder().setGroup("g").setGroupId(GROUP_ID)).build())
+        .ask(request.apply(GroupRequest.newBuilder().setGroup("g").setGroupId(GROUP_ID)).build())
         .join();
   }
 

@@ -23,8 +23,8 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
-import org.raftbroker.proto.peer.MatchAnswer;
-import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.MatchRequest;
+import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.storage.JournalPage;
@@ -58,7 +58,7 @@ final class MatchesTest {
         List.of("orders.b#1", "orders.b#2", "orders.a#1", "orders.b#3", "orders.a#2");
 
     for (int i = 0; i < all.size(); i++) {
-      MatchAnswer answer = read("orders.*").join();
+      MatchResponse answer = read("orders.*").join();
       assertThat(answer.getMessagesList())
           .map(MatchesTest::name)
           .isEqualTo(all.subList(i, all.size()));
@@ -69,22 +69,22 @@ final class MatchesTest {
 
   @Test
   void anArrivalIgnoresOtherSubjectsAndSkipsTheirEntries() {
-    Arrivals arrivals = new Arrivals();
-    leader.listen(messages -> arrivals.applied(messages, leader.shard.reader()::journalEnd));
-    Arrivals.Arrival arrival = arrivals.await(SubjectPattern.of("orders.>"));
+    JournalWaiters waiters = new JournalWaiters();
+    leader.listen(messages -> waiters.applied(messages, leader.shard.reader()::journalEnd));
+    JournalWaiters.Waiter waiter = waiters.await(SubjectPattern.of("orders.>"));
     fillJournal();
-    assertThat(arrival.position()).isNotDone();
+    assertThat(waiter.position()).isNotDone();
 
     leader.publish(Stream.of("other", "orders.new"));
 
-    position = Matches.toProto(arrival.position().join());
+    position = Matches.toProto(waiter.position().join());
     assertThat(read("orders.>").join().getMessagesList())
         .map(MatchesTest::name)
         .containsExactly("orders.new#1");
   }
 
   @Test
-  void aPositionThatTheJournalHasDroppedMissesNothingWhereverTheSweepBreaks() {
+  void aPositionThatTheJournalHasDroppedMissesNothingWhereverTheScanBreaks() {
     leader.publish(Stream.of("orders.0"));
     leader.moveClock(Duration.ofSeconds(1));
     leader.publish(Stream.of("orders.1"));
@@ -94,7 +94,7 @@ final class MatchesTest {
     fillJournal();
 
     List<String> names = readUpTo(500, 97);
-    assertThat(position.getUntilMillis()).as("it sweeps").isPositive();
+    assertThat(position.getUntilMillis()).as("it scans").isPositive();
     leader.publish(Stream.of("orders.0", "orders.99", "orders.-"));
     names.addAll(readUpTo(3_004 - names.size(), 97));
 
@@ -109,9 +109,12 @@ final class MatchesTest {
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
   }
 
-  /** After a sweep, the position was in the next millisecond, which a wrong clock had put an hour away. */
+  /**
+   * After a scan, the position was in the next millisecond, which a wrong clock had put an hour
+   * away.
+   */
   @Test
-  void aSweepMissesNothingWhileTheTimeOfTheLogStandsStill() {
+  void aScanMissesNothingWhileTheTimeOfTheLogStandsStill() {
     leader.moveClock(Duration.ofHours(1));
     leader.publish(Stream.of("orders.a"));
     leader.moveClock(Duration.ofHours(-1));
@@ -128,7 +131,7 @@ final class MatchesTest {
   void aPositionInTheFutureSkipsEarlierMessagesAlsoWhenItIsResumed() {
     long startMillis = leader.millis() + Duration.ofHours(1).toMillis();
     position = Matches.toProto(JournalPosition.at(startMillis));
-    CompletableFuture<MatchAnswer> early = read("orders.>");
+    CompletableFuture<MatchResponse> early = read("orders.>");
     leader.publish(Stream.of("orders.a"));
     assertThat(early.join().getMessagesList()).isEmpty();
 
@@ -155,11 +158,14 @@ final class MatchesTest {
                 new NewMessage(subject, ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null)))
         .join();
     JournalPage page =
-        leader.shard.reader().journal(JournalPosition.at(0), subject::equals, JournalRead.MAX_RUNS);
+        leader
+            .shard
+            .reader()
+            .journal(JournalPosition.at(0), subject::equals, JournalRead.MAX_RANGES);
     var thread = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     long bytesBefore = thread.getCurrentThreadAllocatedBytes();
 
-    MatchAnswer answer =
+    MatchResponse answer =
         new JournalRead(leader.shard, Objects.requireNonNull(page)).messages().join();
 
     assertThat(thread.getCurrentThreadAllocatedBytes() - bytesBefore).isLessThan(20 << 20);
@@ -194,7 +200,7 @@ final class MatchesTest {
         .atMost(Duration.ofSeconds(30))
         .until(
             () -> {
-              MatchAnswer answer = read("orders.>").join();
+              MatchResponse answer = read("orders.>").join();
               answer.getMessagesList().stream()
                   .limit(atOnce)
                   .forEach(message -> names.add(name(message)));
@@ -207,8 +213,8 @@ final class MatchesTest {
     return names;
   }
 
-  private CompletableFuture<MatchAnswer> read(String pattern) {
-    return matches.read(MatchQuestion.newBuilder().setPattern(pattern).setFrom(position).build());
+  private CompletableFuture<MatchResponse> read(String pattern) {
+    return matches.read(MatchRequest.newBuilder().setPattern(pattern).setFrom(position).build());
   }
 
   private static String name(MatchedMessage message) {

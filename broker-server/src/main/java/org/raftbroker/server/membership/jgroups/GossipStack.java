@@ -67,7 +67,7 @@ final class GossipStack {
     tcp.setBundlerType("no-bundler");
     tcp.threadNamingPattern("c");
     tcp.getThreadPool().setMinThreads(0).setMaxThreads(MAX_THREADS);
-    tcp.setSocketFactory(new ProvenSockets(credentials));
+    tcp.setSocketFactory(new AuthenticatedSockets(credentials));
     // A process that dies closes its connections, so it is suspected at once.
     tcp.enableSuspectEvents(true);
     if (!advertised.equals(bind)) {

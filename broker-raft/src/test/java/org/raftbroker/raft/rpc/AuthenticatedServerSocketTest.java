@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.tls.NodeCredentials;
 
 @Tag("integration")
-class ProvenServerSocketTest {
+class AuthenticatedServerSocketTest {
   private static final NodeCredentials N1 = new NodeCredentials("test", "n1", null);
 
   /** An exception on any thread ends the wait. */
@@ -33,7 +33,7 @@ class ProvenServerSocketTest {
   }
 
   private static void connectAndClose() throws IOException {
-    try (ServerSocket server = new ProvenServerSocket(N1)) {
+    try (ServerSocket server = new AuthenticatedServerSocket(N1)) {
       server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
       new Socket(server.getInetAddress(), server.getLocalPort()).close();
     }
@@ -41,8 +41,8 @@ class ProvenServerSocketTest {
 
   @Test
   void aConnectionThatNobodyAcceptedIsClosedWithIt() throws IOException {
-    try (Socket client = new ProvenSocket(N1)) {
-      try (ServerSocket server = new ProvenServerSocket(N1)) {
+    try (Socket client = new AuthenticatedSocket(N1)) {
+      try (ServerSocket server = new AuthenticatedServerSocket(N1)) {
         server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         client.connect(server.getLocalSocketAddress());
       }

@@ -36,7 +36,7 @@ import org.raftbroker.message.Reason;
  * A shard's Raft group in this node's Ratis server: the requests to Ratis, and what it knows of the
  * leader, voters and followers. Any thread.
  */
-final class ShardGroup {
+final class RaftGroupHandle {
   /** Within this time another replica becomes the leader, or the old leader resumes. */
   private static final long TRANSFER_MILLIS = 1_000;
 
@@ -55,7 +55,7 @@ final class ShardGroup {
   private final AtomicLong nextCall = new AtomicLong();
   private volatile boolean started;
 
-  ShardGroup(String cluster, int shard, RaftServer server) {
+  RaftGroupHandle(String cluster, int shard, RaftServer server) {
     this.shard = shard;
     this.server = server;
     // The same on every node, and never changes.
@@ -173,7 +173,7 @@ final class ShardGroup {
     try {
       // Not through the server, which hands the entry to another thread and waits for it.
       var division = (RaftClientAsynchronousProtocol) server.getDivision(id);
-      return division.submitClientRequestAsync(request).thenApply(ShardGroup::content);
+      return division.submitClientRequestAsync(request).thenApply(RaftGroupHandle::content);
     } catch (IOException | RuntimeException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -278,7 +278,7 @@ final class ShardGroup {
     return followers().stream()
         .filter(follower -> voters.contains(id(follower)))
         .min(Comparator.comparingLong(ServerRpcProto::getLastRpcElapsedTimeMs))
-        .map(ShardGroup::id)
+        .map(RaftGroupHandle::id)
         .orElse(null);
   }
 

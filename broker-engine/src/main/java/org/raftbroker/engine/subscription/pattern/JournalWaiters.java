@@ -15,13 +15,13 @@ import org.raftbroker.storage.JournalPosition;
  * Wakes the readers of one shard's journal when a message for their pattern is applied, and tells
  * them how far they can skip. So a quiet pattern reads nothing of a busy journal. Any thread.
  */
-final class Arrivals {
+final class JournalWaiters {
   /** A reader's registration, with a position before which nothing has matched since. */
-  final class Arrival implements AutoCloseable {
+  final class Waiter implements AutoCloseable {
     private final SubjectPattern pattern;
     private final CompletableFuture<JournalPosition> position = new CompletableFuture<>();
 
-    private Arrival(SubjectPattern pattern) {
+    private Waiter(SubjectPattern pattern) {
       this.pattern = pattern;
     }
 
@@ -32,7 +32,7 @@ final class Arrivals {
 
     @Override
     public void close() {
-      synchronized (Arrivals.this) {
+      synchronized (JournalWaiters.this) {
         waiting.remove(pattern, this);
         position.complete(end);
       }
@@ -40,13 +40,13 @@ final class Arrivals {
   }
 
   // Guarded by "this".
-  private final PatternIndex<Arrival> waiting = new PatternIndex<>();
+  private final PatternIndex<Waiter> waiting = new PatternIndex<>();
   private JournalPosition end = JournalPosition.at(0);
 
-  synchronized Arrival await(SubjectPattern pattern) {
-    Arrival arrival = new Arrival(pattern);
-    waiting.add(pattern, arrival);
-    return arrival;
+  synchronized Waiter await(SubjectPattern pattern) {
+    Waiter waiter = new Waiter(pattern);
+    waiting.add(pattern, waiter);
+    return waiter;
   }
 
   /**
@@ -57,7 +57,7 @@ final class Arrivals {
       return;
     }
     JournalPosition after = journalEnd.get();
-    Set<Arrival> matched = new LinkedHashSet<>();
+    Set<Waiter> matched = new LinkedHashSet<>();
     Subject previous = null;
     for (StoredMessage message : messages) {
       if (!message.subject().equals(previous)) {
@@ -66,7 +66,7 @@ final class Arrivals {
       }
     }
     end = new JournalPosition(after.timeMillis(), after.logIndex() - 1, 0);
-    matched.forEach(Arrival::close);
+    matched.forEach(Waiter::close);
     end = after;
   }
 
@@ -76,6 +76,6 @@ final class Arrivals {
    */
   synchronized void skippedAhead() {
     end = JournalPosition.at(0);
-    waiting.values().forEach(Arrival::close);
+    waiting.values().forEach(Waiter::close);
   }
 }

@@ -5,11 +5,11 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
-import org.raftbroker.proto.peer.MatchAnswer;
+import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.JournalPosition;
-import org.raftbroker.storage.MessageRun;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
@@ -18,36 +18,46 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
  * time, subject by subject. The journal takes over at the end of the range. Blocks, also for the
  * archive.
  */
-final class SweepRead {
+final class ScanRead {
   private static final int PAGE = 256;
 
   private final ReplicatedShard shard;
   private final SubjectPattern pattern;
   private final ShardPosition.Builder position;
-  private final MatchAnswer.Builder answer = MatchAnswer.newBuilder();
+  private final MatchResponse.Builder answer = MatchResponse.newBuilder();
   private int left = Matches.MAX_BYTES;
 
-  SweepRead(ReplicatedShard shard, SubjectPattern pattern, ShardPosition from) {
+  ScanRead(ReplicatedShard shard, SubjectPattern pattern, ShardPosition from) {
     this.shard = shard;
     this.pattern = pattern;
     this.position = from.toBuilder();
   }
 
-  /** Returns the beginning of a sweep from a time up to now. */
+  /** Returns the beginning of a scan from a time up to now. */
   static ShardPosition since(long timeMillis, ShardReader reader) {
     JournalPosition end = reader.journalEnd();
-    ShardPosition.Builder sweep = ShardPosition.newBuilder().setTimeMillis(timeMillis);
-    // The journal lacks a part of the current millisecond if it has just begun, or if a wrong clock has stopped the log's time.
-    boolean hasNow = reader.journal(JournalPosition.at(end.timeMillis()), subject -> false, 0) != null;
-    return (hasNow ? sweep.setUntilMillis(end.timeMillis()) : sweep.setUntilMillis(end.timeMillis() + 1).setLogIndex(end.logIndex())).build();
+    ShardPosition.Builder scan = ShardPosition.newBuilder().setTimeMillis(timeMillis);
+    // The journal lacks a part of the current millisecond if it has just begun, or if a wrong clock
+    // has stopped the log's time.
+    boolean hasNow =
+        reader.journal(JournalPosition.at(end.timeMillis()), subject -> false, 0) != null;
+    return (hasNow
+            ? scan.setUntilMillis(end.timeMillis())
+            : scan.setUntilMillis(end.timeMillis() + 1).setLogIndex(end.logIndex()))
+        .build();
   }
 
-  /** Returns where the journal takes over. Later entries may still get the last millisecond of the sweep. */
+  /**
+   * Returns where the journal takes over. Later entries may still get the last millisecond of the
+   * scan.
+   */
   private JournalPosition end() {
-    return position.getLogIndex() == 0 ? JournalPosition.at(position.getUntilMillis()) : new JournalPosition(position.getUntilMillis() - 1, position.getLogIndex(), 0);
+    return position.getLogIndex() == 0
+        ? JournalPosition.at(position.getUntilMillis())
+        : new JournalPosition(position.getUntilMillis() - 1, position.getLogIndex(), 0);
   }
 
-  MatchAnswer messages() {
+  MatchResponse messages() {
     // Clients keep positions, so this one may name any subject.
     if (position.getNextId() > 0 && pattern.matches(Subject.accepted(position.getSubject()))) {
       read(Subject.accepted(position.getSubject()), position.getNextId());
@@ -64,19 +74,14 @@ final class SweepRead {
       }
     }
     boolean isOver = left > 0 && page.size() < PAGE;
-    return answer
-        .setNext(
-            isOver
-                ? Matches.toProto(end())
-                : position.build())
-        .build();
+    return answer.setNext(isOver ? Matches.toProto(end()) : position.build()).build();
   }
 
   private void read(Subject subject, long fromId) {
     long head = shard.reader().head(subject);
     long id = fromId;
     while (id <= head && left > 0) {
-      MessageRun run = shard.readHere(subject, id, left).join();
+      MessageRange run = shard.readHere(subject, id, left).join();
       for (StoredMessage message : run.messages()) {
         if (MessageFrame.publishedAtMillis(message.frame()) >= position.getUntilMillis()) {
           position.setNextId(0);

@@ -6,32 +6,32 @@ import java.util.concurrent.CompletionException;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
-import org.raftbroker.proto.peer.Answer;
-import org.raftbroker.proto.peer.BoundsQuestion;
-import org.raftbroker.proto.peer.FetchQuestion;
-import org.raftbroker.proto.peer.ListQuestion;
-import org.raftbroker.proto.peer.Question;
-import org.raftbroker.proto.peer.ReadQuestion;
-import org.raftbroker.proto.peer.TimeQuestion;
+import org.raftbroker.proto.peer.BoundsQuery;
+import org.raftbroker.proto.peer.FetchQuery;
+import org.raftbroker.proto.peer.ListQuery;
+import org.raftbroker.proto.peer.ReadQuery;
+import org.raftbroker.proto.peer.ReplicaQuery;
+import org.raftbroker.proto.peer.ReplicaResult;
+import org.raftbroker.proto.peer.TimeQuery;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
 
 /**
- * Answers other nodes' questions from this node's replicas. A refusal by a replica is a normal
+ * Answers other nodes' queries from this node's replicas. A refusal by a replica is a normal
  * answer; the future only fails because of a defect. Any thread; nothing blocks.
  *
  * @param replicas by shard; those that do not exist refuse to answer
  */
-record ReplicaAnswers(List<? extends ShardQueries> replicas) {
+record ReplicaQueryHandler(List<? extends ShardQueries> replicas) {
   /** Most bytes that one answer may use in memory here, whatever the peer asks for. */
   private static final int MAX_READ_BYTES = 8 << 20;
 
   private static final int MAX_SUBJECTS = 1000;
 
-  CompletableFuture<Answer> answer(Question question) {
-    CompletableFuture<Answer> answer;
+  CompletableFuture<ReplicaResult> answer(ReplicaQuery query) {
+    CompletableFuture<ReplicaResult> answer;
     try {
-      answer = ask(Shards.get(replicas, question.getShard()), question);
+      answer = ask(Shards.get(replicas, query.getShard()), query);
     } catch (BrokerException refusal) {
       answer = CompletableFuture.failedFuture(refusal);
     }
@@ -44,16 +44,16 @@ record ReplicaAnswers(List<? extends ShardQueries> replicas) {
         });
   }
 
-  private static CompletableFuture<Answer> ask(ShardQueries replica, Question question) {
-    return switch (question.getQuestionCase()) {
+  private static CompletableFuture<ReplicaResult> ask(ShardQueries replica, ReplicaQuery query) {
+    return switch (query.getQueryCase()) {
       case FETCH -> {
-        FetchQuestion fetch = question.getFetch();
+        FetchQuery fetch = query.getFetch();
         yield replica
             .fetch(new Subject(fetch.getSubject()), fetch.getId())
             .thenApply(ReplicaFormat::message);
       }
       case READ -> {
-        ReadQuestion read = question.getRead();
+        ReadQuery read = query.getRead();
         yield replica
             .read(
                 new Subject(read.getSubject()),
@@ -63,37 +63,35 @@ record ReplicaAnswers(List<? extends ShardQueries> replicas) {
             .thenApply(ReplicaFormat::run);
       }
       case BOUNDS -> {
-        BoundsQuestion bounds = question.getBounds();
+        BoundsQuery bounds = query.getBounds();
         yield replica
             .bounds(new Subject(bounds.getSubject()), bounds.getUpToDate())
             .thenApply(ReplicaFormat::bounds);
       }
       case FIRST_ID_AT_OR_AFTER -> {
-        TimeQuestion time = question.getFirstIdAtOrAfter();
+        TimeQuery time = query.getFirstIdAtOrAfter();
         yield replica
             .firstIdAtOrAfter(new Subject(time.getSubject()), time.getTimeMillis())
-            .thenApply(id -> Answer.newBuilder().setId(id).build());
+            .thenApply(id -> ReplicaResult.newBuilder().setId(id).build());
       }
       case DESCRIBE ->
-          replica.describe(new Subject(question.getDescribe())).thenApply(ReplicaFormat::known);
+          replica.describe(new Subject(query.getDescribe())).thenApply(ReplicaFormat::known);
       case SUBJECTS -> {
-        ListQuestion list = question.getSubjects();
+        ListQuery list = query.getSubjects();
         yield replica
             .subjects(
                 list.getPrefix(), list.getAfterName(), Math.min(list.getLimit(), MAX_SUBJECTS))
             .thenApply(ReplicaFormat::subjects);
       }
       case SETTINGS ->
-          replica
-              .readSettings(new Subject(question.getSettings()))
-              .thenApply(ReplicaFormat::settings);
+          replica.readSettings(new Subject(query.getSettings())).thenApply(ReplicaFormat::settings);
       case ARCHIVE -> replica.readArchiveState().thenApply(ReplicaFormat::archive);
-      case STANDING -> replica.standing().thenApply(ReplicaFormat::standing);
-      case BARRIER -> replica.readBarrier().thenApply(done -> Answer.getDefaultInstance());
-      case QUESTION_NOT_SET ->
+      case RAFT_STATE -> replica.raftState().thenApply(ReplicaFormat::raftState);
+      case BARRIER -> replica.readBarrier().thenApply(done -> ReplicaResult.getDefaultInstance());
+      case QUERY_NOT_SET ->
           CompletableFuture.failedFuture(
               new BrokerException(
-                  Reason.MALFORMED_REQUEST, "this node does not know this type of question"));
+                  Reason.MALFORMED_REQUEST, "this node does not know this type of query"));
     };
   }
 }

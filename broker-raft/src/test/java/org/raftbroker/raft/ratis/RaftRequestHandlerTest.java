@@ -24,14 +24,14 @@ import org.junit.jupiter.api.Test;
 
 /** Two leaders send entries at the same moment. The server only counts the requests it has. */
 @Tag("integration")
-final class RaftAnswersTest {
+final class RaftRequestHandlerTest {
   private static final byte[] REQUEST = requestFor(RaftGroupId.randomId());
 
   private final AtomicInteger arrived = new AtomicInteger();
   private final CompletableFuture<AppendEntriesReplyProto> written = new CompletableFuture<>();
   private boolean alive = true;
-  private final RaftAnswers answers =
-      new RaftAnswers(
+  private final RaftRequestHandler answers =
+      new RaftRequestHandler(
           server(),
           new CatchUpPace(1 << 20, group -> false),
           group -> true,
@@ -71,7 +71,7 @@ final class RaftAnswersTest {
   @Test
   void aRequestInTheNameOfAnotherNodeIsRefused() {
     for (RaftMethod method :
-        List.of(RaftMethod.APPEND, RaftMethod.INSTALL, RaftMethod.VOTE, RaftMethod.STAND)) {
+        List.of(RaftMethod.APPEND, RaftMethod.INSTALL, RaftMethod.VOTE, RaftMethod.TIMEOUT_NOW)) {
       assertThatThrownBy(() -> answers.answer("n2", method.number, REQUEST))
           .hasMessage("n2 sent a request in the name of n1");
     }

@@ -22,8 +22,8 @@ import org.slf4j.LoggerFactory;
  * Accepts only connections whose other end has proved that it belongs to the cluster. Proofs run in
  * parallel. With too many unfinished proofs, the oldest connection is closed. Any thread.
  */
-public final class ProvenServerSocket extends ServerSocket {
-  private static final Logger log = LoggerFactory.getLogger(ProvenServerSocket.class);
+public final class AuthenticatedServerSocket extends ServerSocket {
+  private static final Logger log = LoggerFactory.getLogger(AuthenticatedServerSocket.class);
 
   private static final int MAX_PROOFS_AT_A_TIME = 64;
   private static final long WARN_EVERY_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -31,7 +31,7 @@ public final class ProvenServerSocket extends ServerSocket {
   private final NodeCredentials credentials;
   private final Executor threads =
       Executors.newCachedThreadPool(task -> RpcServer.daemon(task, "proof"));
-  private final BlockingQueue<ProvenSocket> proven = new LinkedBlockingQueue<>();
+  private final BlockingQueue<AuthenticatedSocket> proven = new LinkedBlockingQueue<>();
 
   // Guarded by itself; oldest first.
   private final Deque<Socket> unproven = new ArrayDeque<>();
@@ -39,7 +39,7 @@ public final class ProvenServerSocket extends ServerSocket {
   // Only touched under the lock of "unproven".
   private long nextWarningNanos = System.nanoTime();
 
-  public ProvenServerSocket(NodeCredentials credentials) throws IOException {
+  public AuthenticatedServerSocket(NodeCredentials credentials) throws IOException {
     this.credentials = credentials;
   }
 
@@ -52,7 +52,7 @@ public final class ProvenServerSocket extends ServerSocket {
   private void acceptAll() {
     while (!isClosed()) {
       try {
-        ProvenSocket socket = new ProvenSocket(credentials);
+        AuthenticatedSocket socket = new AuthenticatedSocket(credentials);
         implAccept(socket);
         synchronized (unproven) {
           unproven.add(socket);
@@ -69,7 +69,7 @@ public final class ProvenServerSocket extends ServerSocket {
     }
   }
 
-  private void letProve(ProvenSocket socket) {
+  private void letProve(AuthenticatedSocket socket) {
     try {
       socket.prove(false);
       proven.add(socket);
@@ -102,9 +102,9 @@ public final class ProvenServerSocket extends ServerSocket {
   }
 
   @Override
-  public ProvenSocket accept() throws IOException {
+  public AuthenticatedSocket accept() throws IOException {
     try {
-      ProvenSocket socket = proven.take();
+      AuthenticatedSocket socket = proven.take();
       if (!isClosed()) {
         return socket;
       }
@@ -128,6 +128,6 @@ public final class ProvenServerSocket extends ServerSocket {
     List<Socket> waiting = new ArrayList<>();
     proven.drainTo(waiting);
     waiting.forEach(RpcConnection::close);
-    proven.add(new ProvenSocket(credentials)); // wakes a thread that waits for one
+    proven.add(new AuthenticatedSocket(credentials)); // wakes a thread that waits for one
   }
 }

@@ -4,7 +4,7 @@ import java.time.Instant;
 import java.util.Locale;
 
 /** The owner of a verified certificate, which is valid until {@code expires}. */
-public record Holder(Kind kind, String name, Instant expires) {
+public record PeerIdentity(Kind kind, String name, Instant expires) {
   public enum Kind {
     /** Signed by the nodes' authority, with the URI {@code raftbroker://CLUSTER/nodes/NAME}. */
     NODE,

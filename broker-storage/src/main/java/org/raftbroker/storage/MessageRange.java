@@ -10,10 +10,10 @@ import org.raftbroker.message.StoredMessage;
  * @param completeTo the read covers all ids from its start up to this one: those that are not among
  *     the messages have no message
  */
-public record MessageRun(List<StoredMessage> messages, long completeTo) {
-  public static final MessageRun EMPTY = new MessageRun(List.of(), 0);
+public record MessageRange(List<StoredMessage> messages, long completeTo) {
+  public static final MessageRange EMPTY = new MessageRange(List.of(), 0);
 
-  public MessageRun {
+  public MessageRange {
     messages = List.copyOf(messages);
   }
 

@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>One thread at a time; may block for half a minute.
  */
-record Arrival(RatisReplica replica, RaftPeerId self) {
-  private static final Logger log = LoggerFactory.getLogger(Arrival.class);
+record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
+  private static final Logger log = LoggerFactory.getLogger(ReplicaRecovery.class);
 
   /** How long one attempt waits for the replica to apply the last entries before it counts. */
   private static final long CATCH_UP_MILLIS = 2_000;

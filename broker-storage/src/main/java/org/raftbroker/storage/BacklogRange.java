@@ -15,7 +15,7 @@ import org.raftbroker.message.Subject;
  * @param messages how many messages there are: one for each id, or 0
  * @param bytes the size of their frames
  */
-public record BacklogRun(
+public record BacklogRange(
     long logIndex,
     Subject subject,
     long subjectNumber,
@@ -25,10 +25,10 @@ public record BacklogRun(
     long bytes) {
 
   /** Returns the same ids in as few runs as possible: a busy subject has a run in every entry. */
-  public static List<BacklogRun> joined(List<BacklogRun> runs) {
-    List<BacklogRun> joined = new ArrayList<>();
+  public static List<BacklogRange> joined(List<BacklogRange> runs) {
+    List<BacklogRange> joined = new ArrayList<>();
     Map<Long, Integer> lastPlaces = new HashMap<>();
-    for (BacklogRun run : runs) {
+    for (BacklogRange run : runs) {
       Integer last = lastPlaces.get(run.subjectNumber);
       if (last != null && joined.get(last).continuesIn(run)) {
         joined.set(last, joined.get(last).joined(run));
@@ -49,14 +49,14 @@ public record BacklogRun(
   }
 
   /** Returns whether {@code next} continues this run with ids of the same kind. */
-  private boolean continuesIn(BacklogRun next) {
+  private boolean continuesIn(BacklogRange next) {
     return subjectNumber == next.subjectNumber
         && toId + 1 == next.fromId
         && isReserved() == next.isReserved();
   }
 
-  private BacklogRun joined(BacklogRun next) {
-    return new BacklogRun(
+  private BacklogRange joined(BacklogRange next) {
+    return new BacklogRange(
         next.logIndex,
         subject,
         subjectNumber,

@@ -13,9 +13,9 @@ import java.security.cert.CertificateException;
 import java.util.Objects;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.tls.Holder;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
+import org.raftbroker.tls.PeerIdentity;
 
 /**
  * A connection to another node of the cluster. Both ends first send their names. If the cluster has
@@ -23,7 +23,7 @@ import org.raftbroker.tls.NodeCredentials;
  *
  * <p>Unlike an {@link SSLSocket}, it closes without waiting for a thread that writes.
  */
-public final class ProvenSocket extends Socket {
+public final class AuthenticatedSocket extends Socket {
   /** The longest wait for each step. The first handshake of a starting process is slow. */
   private static final int PROOF_MILLIS = 2_000;
 
@@ -39,7 +39,7 @@ public final class ProvenSocket extends Socket {
   private @Nullable OutputStream out;
   private String peerId = "";
 
-  public ProvenSocket(NodeCredentials own) {
+  public AuthenticatedSocket(NodeCredentials own) {
     this.own = own;
   }
 
@@ -60,7 +60,7 @@ public final class ProvenSocket extends Socket {
     setSoTimeout(PROOF_MILLIS);
     setTcpNoDelay(true);
     NodeCertificates certificates = own.certificates();
-    Holder holder = certificates == null ? null : encrypt(certificates, isClient);
+    PeerIdentity holder = certificates == null ? null : encrypt(certificates, isClient);
     if (isClient) {
       sendName();
     }
@@ -95,7 +95,7 @@ public final class ProvenSocket extends Socket {
     new DataOutputStream(getOutputStream()).writeUTF(own.name());
   }
 
-  private Holder encrypt(NodeCertificates certificates, boolean isClient) throws IOException {
+  private PeerIdentity encrypt(NodeCertificates certificates, boolean isClient) throws IOException {
     in = new BufferedInputStream(super.getInputStream(), BUFFER_BYTES);
     // It keeps the streams that this socket has now.
     SSLSocket tls =

@@ -24,8 +24,8 @@ import org.raftbroker.message.PatternIndex;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
-import org.raftbroker.proto.peer.MatchAnswer;
-import org.raftbroker.proto.peer.MatchQuestion;
+import org.raftbroker.proto.peer.MatchRequest;
+import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.PatternPosition;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.Shards;
@@ -33,7 +33,7 @@ import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.time.Scheduler;
 
 /** This node's subscriptions of patterns. Any thread; nothing blocks. */
-public final class Wildcards {
+public final class PatternDelivery {
   /** For so long, the replicas of a shard are tried in turn; longer than an election takes. */
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -48,7 +48,7 @@ public final class Wildcards {
     List<String> members(int shard);
 
     /** Reads as {@link Matches#read} does; fails if the member does not answer in time. */
-    CompletableFuture<MatchAnswer> read(String memberId, MatchQuestion question);
+    CompletableFuture<MatchResponse> read(String memberId, MatchRequest request);
   }
 
   final InstantSource clock;
@@ -68,7 +68,7 @@ public final class Wildcards {
   private @Nullable BrokerException ended;
 
   /** The clock decides which messages have expired. */
-  public Wildcards(
+  public PatternDelivery(
       Shards shards,
       Matches here,
       Elsewhere elsewhere,
@@ -117,8 +117,8 @@ public final class Wildcards {
             .map(
                 shard ->
                     start instanceof Start.New
-                        ? read(MatchQuestion.newBuilder().setShard(shard.number()).build())
-                            .thenApply(MatchAnswer::getNext)
+                        ? read(MatchRequest.newBuilder().setShard(shard.number()).build())
+                            .thenApply(MatchResponse::getNext)
                         : completedFuture(atTime))
             .toList();
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -137,7 +137,7 @@ public final class Wildcards {
       position = PatternPosition.getDefaultInstance(); // refused below
     }
     if (position.getShardsCount() != shards.all().size()
-        || !position.getShardsList().stream().allMatch(Wildcards::isValid)) {
+        || !position.getShardsList().stream().allMatch(PatternDelivery::isValid)) {
       throw new BrokerException(
           Reason.START_INVALID,
           "from_position is not a position of this cluster; copy it from a message or a progress frame",
@@ -160,20 +160,20 @@ public final class Wildcards {
    * Reads this node's replica if it serves, otherwise another one. Fails with a {@link
    * BrokerException}.
    */
-  CompletableFuture<MatchAnswer> read(MatchQuestion question) {
-    return read(question, 0);
+  CompletableFuture<MatchResponse> read(MatchRequest request) {
+    return read(request, 0);
   }
 
   /**
    * @param failedNanos when the first attempt failed; 0 if none has
    */
-  private CompletableFuture<MatchAnswer> read(MatchQuestion question, long failedNanos) {
-    int shard = question.getShard();
+  private CompletableFuture<MatchResponse> read(MatchRequest request, long failedNanos) {
+    int shard = request.getShard();
     int turn = turns.get(shard);
     List<String> members = shards.get(shard).servesHere() ? List.of() : elsewhere.members(shard);
     return (members.isEmpty()
-            ? here.read(question)
-            : elsewhere.read(members.get(Math.floorMod(turn, members.size())), question))
+            ? here.read(request)
+            : elsewhere.read(members.get(Math.floorMod(turn, members.size())), request))
         .thenCompose(
             answer ->
                 answer.hasRefusal()
@@ -185,7 +185,7 @@ public final class Wildcards {
               long sinceNanos = failedNanos == 0 ? scheduler.nanoTime() | 1 : failedNanos;
               return scheduler.nanoTime() - sinceNanos > PATIENCE_NANOS
                   ? failedFuture(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE))
-                  : scheduler.after(RETRY).thenCompose(over -> read(question, sinceNanos));
+                  : scheduler.after(RETRY).thenCompose(over -> read(request, sinceNanos));
             });
   }
 

@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.net.ServerSocket;
 import java.net.Socket;
 import org.jgroups.util.DefaultSocketFactory;
-import org.raftbroker.raft.rpc.ProvenServerSocket;
-import org.raftbroker.raft.rpc.ProvenSocket;
+import org.raftbroker.raft.rpc.AuthenticatedServerSocket;
+import org.raftbroker.raft.rpc.AuthenticatedSocket;
 import org.raftbroker.tls.NodeCredentials;
 
 /**
@@ -13,20 +13,20 @@ import org.raftbroker.tls.NodeCredentials;
  * from them. Without the proof, JGroups would allocate as much memory as a stranger asks for,
  * deserialise Java objects, and believe a connection to be from any member that the stranger names.
  */
-final class ProvenSockets extends DefaultSocketFactory {
+final class AuthenticatedSockets extends DefaultSocketFactory {
   private final NodeCredentials credentials;
 
-  ProvenSockets(NodeCredentials credentials) {
+  AuthenticatedSockets(NodeCredentials credentials) {
     this.credentials = credentials;
   }
 
   @Override
   public Socket createSocket(String service) {
-    return new ProvenSocket(credentials);
+    return new AuthenticatedSocket(credentials);
   }
 
   @Override
   public ServerSocket createServerSocket(String service) throws IOException {
-    return new ProvenServerSocket(credentials);
+    return new AuthenticatedServerSocket(credentials);
   }
 }

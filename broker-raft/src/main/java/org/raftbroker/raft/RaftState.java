@@ -11,9 +11,9 @@ import java.util.Set;
  * @param committedIndex the highest log index that it knows to be committed
  * @param formerVoters the previous voters while a change of voters is in progress; otherwise empty
  */
-public record Standing(
+public record RaftState(
     long term, boolean leads, long committedIndex, Set<String> voters, Set<String> formerVoters) {
-  public Standing {
+  public RaftState {
     voters = Set.copyOf(voters);
     formerVoters = Set.copyOf(formerVoters);
   }

@@ -44,7 +44,7 @@ import org.raftbroker.raft.rpc.RpcServer;
  * Answers requests of other nodes on the Raft port, and only those listed here: Ratis itself would
  * let other nodes write to a log, or remove it.
  */
-final class RaftAnswers implements RpcServer.Answers {
+final class RaftRequestHandler implements RpcServer.Answers {
   private static final byte[] DONE = {};
   private static final long CLOSED_CHECK_MILLIS = 1_000;
 
@@ -64,7 +64,7 @@ final class RaftAnswers implements RpcServer.Answers {
       Collections.synchronizedMap(new WeakHashMap<>());
 
   /** Only groups that have {@code started} are given entries. */
-  RaftAnswers(
+  RaftRequestHandler(
       RaftServer server,
       CatchUpPace pace,
       Predicate<RaftGroupId> started,
@@ -83,7 +83,8 @@ final class RaftAnswers implements RpcServer.Answers {
       case APPEND -> append(from, request).toByteArray();
       case INSTALL -> install(from, InstallSnapshotRequestProto.parseFrom(request)).toByteArray();
       case VOTE -> vote(from, RequestVoteRequestProto.parseFrom(request)).toByteArray();
-      case STAND -> stand(from, StartLeaderElectionRequestProto.parseFrom(request)).toByteArray();
+      case TIMEOUT_NOW ->
+          timeoutNow(from, StartLeaderElectionRequestProto.parseFrom(request)).toByteArray();
       case DESCRIBE -> describe(RaftGroupIdProto.parseFrom(request)).toByteArray();
       case CONFIGURE ->
           done(
@@ -102,7 +103,7 @@ final class RaftAnswers implements RpcServer.Answers {
     }
   }
 
-  private MessageLite stand(String from, StartLeaderElectionRequestProto request)
+  private MessageLite timeoutNow(String from, StartLeaderElectionRequestProto request)
       throws IOException {
     requireSender(from, request.getServerRequest());
     return server.startLeaderElection(request);
