@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
 
-  private static final Duration PERIOD = Duration.ofMillis(1_000);
+  private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long ANSWER_MILLIS = 2_000;
 
   /** Clocks that all agreed are not read again for this time, unless this node's clock jumps. */

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
 public final class PlacementDriver {
   private static final Logger log = LoggerFactory.getLogger(PlacementDriver.class);
 
-  private static final Duration PERIOD = Duration.ofMillis(1_000);
+  private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long CHANGE_SECONDS = 15;
 
   private final PlacementConfig config;

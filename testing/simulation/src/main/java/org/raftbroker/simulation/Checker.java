@@ -229,7 +229,7 @@ final class Checker {
     Grant later = isLater ? own : grant(other.token);
     long earlierToken = isLater ? other.token : lease.getToken();
     boolean wasUnheard =
-        later.term != grant(earlierToken).term
+        later.term.electedNanos != grant(earlierToken).term.electedNanos
             && later.nanos - later.term.electedNanos >= GRACE_NANOS
             && !later.term.stated.contains(earlierToken);
     Violation.unless(
