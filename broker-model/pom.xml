@@ -31,6 +31,8 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
+      <!-- Only for the scheduler. In brokerctl, it would warn that it has no provider. -->
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>

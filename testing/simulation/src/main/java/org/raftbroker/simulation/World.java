@@ -109,7 +109,7 @@ final class World {
 
   /** Adds a line to the trace. The text of each word must follow from the seed alone. */
   void trace(Object... words) {
-    StringBuilder line = new StringBuilder().append(nanos / 1_000 / 1e3);
+    StringBuilder line = new StringBuilder().append(TimeUnit.NANOSECONDS.toMicros(nanos) / 1e3);
     for (Object word : words) {
       line.append(' ').append(word);
     }
