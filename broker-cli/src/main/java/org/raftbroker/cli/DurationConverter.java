@@ -7,8 +7,21 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Parses a duration, like the configuration of nodes. */
 final class DurationConverter implements ITypeConverter<Duration> {
+  /** Its nanoseconds still fit into a {@code long}, with room for sums. */
+  private static final Duration LONGEST = Duration.ofDays(36_500);
+
   @Override
   public Duration convert(String value) {
+    Duration duration = parse(value);
+    if (duration.compareTo(LONGEST) > 0) {
+      throw new TypeConversionException(
+          "'%s' is longer than the longest, %sd; write a shorter duration"
+              .formatted(value, LONGEST.toDays()));
+    }
+    return duration;
+  }
+
+  static Duration parse(String value) {
     return Units.duration(value)
         .orElseThrow(
             () ->

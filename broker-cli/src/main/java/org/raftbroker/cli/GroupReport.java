@@ -38,7 +38,7 @@ final class GroupReport {
         "workers: " + group.getWorkers(),
         "created: " + Instant.ofEpochMilli(group.getCreatedAtMillis()),
         "unordered: " + yesOrNo(settings.getUnordered()),
-        "fair tokens: " + settings.getFairnessDepth(),
+        "fairness depth: " + settings.getFairnessDepth(),
         "batch size: " + settings.getMaxBatchSize(),
         "lease: " + duration(settings.getLeaseMillis()),
         "max attempts: " + settings.getMaxAttempts(),

@@ -31,16 +31,21 @@ final class Json {
 
   /** Returns the fields of a message, for an object that has further ones. */
   static Map<String, JsonElement> fields(Message message) {
-    return JsonParser.parseString(line(message)).getAsJsonObject().asMap();
+    return tree(message).getAsJsonObject().asMap();
   }
 
   static String line(Map<String, Object> object) {
     return Printers.GSON.toJson(object);
   }
 
+  /** Prints through Gson, because protobuf would escape the {@code >} of a pattern. */
   static String line(Message message) {
+    return Printers.GSON.toJson(tree(message));
+  }
+
+  private static JsonElement tree(Message message) {
     try {
-      return Printers.PROTOBUF.print(message);
+      return JsonParser.parseString(Printers.PROTOBUF.print(message));
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException(e); // only fails for an Any with an unknown type
     }

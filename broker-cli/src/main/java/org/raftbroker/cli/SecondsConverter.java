@@ -7,11 +7,10 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Parses a duration for a field that has whole seconds in 32 bits. */
 final class SecondsConverter implements ITypeConverter<Integer> {
-  private static final DurationConverter DURATION = new DurationConverter();
 
   @Override
   public Integer convert(String value) {
-    Duration duration = DURATION.convert(value);
+    Duration duration = DurationConverter.parse(value);
     long seconds = duration.toSeconds();
     if (!duration.equals(Duration.ofSeconds(seconds))) {
       throw new TypeConversionException(

@@ -253,7 +253,11 @@ final class ShardLink {
   }
 
   GroupStatus status() {
-    boolean isHeard = link != null && relay.loop.nanoTime() - heardNanos < SILENCE_NANOS;
-    return isHeard ? status : status.toBuilder().setIdleBecause(GroupStatus.Idle.NO_QUORUM).build();
+    if (relay.loop.nanoTime() - heardNanos >= SILENCE_NANOS) {
+      return status.toBuilder().setIdleBecause(GroupStatus.Idle.NO_QUORUM).build();
+    }
+    return link != null
+        ? status
+        : status.toBuilder().setIdleBecause(GroupStatus.Idle.NEW_LEADER).build();
   }
 }

@@ -118,7 +118,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
     RaftGroupId group = ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId());
     if (!started.test(group)) {
       // Ratis would refuse it as well, but log an error with a stack trace.
-      throw new ServerNotReadyException(server.getId() + " has not started this shard yet");
+      throw new ServerNotReadyException(server.getId() + " does not run this shard");
     }
     if (request.getEntriesCount() > 0) {
       pace.awaitEntries(group, bytes.length);

@@ -70,6 +70,7 @@ public final class RatisNode implements AutoCloseable {
   private final List<ReplicatedShard> shards = new ArrayList<>();
   private final ShardMaintenance maintenance;
   final Scrub scrub;
+  private volatile boolean closing;
 
   /**
    * The node's configuration.
@@ -192,7 +193,7 @@ public final class RatisNode implements AutoCloseable {
                 new RaftRequestHandler(
                     raft,
                     pace,
-                    group -> has(group, replica -> replica.group.isStarted()),
+                    group -> !closing && has(group, replica -> replica.group.isStarted()),
                     group -> replica(group).term,
                     this::health));
     // Ratis starts every group that it finds on disk, and none if one of them fails. So it is given
@@ -344,6 +345,7 @@ public final class RatisNode implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
+    closing = true;
     maintenance.close();
     scrub.close();
     server.close();

@@ -150,7 +150,7 @@ record UnaryHandler<Q, A>(
 
     @Override
     public void onCancel() {
-      closed = true;
+      markClosed();
       leaveRoom();
     }
 
@@ -202,11 +202,12 @@ record UnaryHandler<Q, A>(
         close(ErrorStatus.of(failure));
         return;
       }
-      closed = true;
+      Q asked = theRequest();
+      markClosed();
       call.sendHeaders(new Metadata());
       call.sendMessage(answer);
       call.close(Status.OK, new Metadata());
-      answered.onAnswered(theRequest(), answer, System.nanoTime() - arrivedNanos);
+      answered.onAnswered(asked, answer, System.nanoTime() - arrivedNanos);
     }
 
     private Q theRequest() {
@@ -220,8 +221,17 @@ record UnaryHandler<Q, A>(
       if (closed) {
         return;
       }
-      closed = true;
+      markClosed();
       error.end(call, observer);
+    }
+
+    /**
+     * Frees the request: gRPC keeps this listener until its loop has read the other requests that
+     * are waiting.
+     */
+    private void markClosed() {
+      closed = true;
+      request = null;
     }
   }
 }

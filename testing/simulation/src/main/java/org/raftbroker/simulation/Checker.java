@@ -14,6 +14,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
@@ -21,6 +22,7 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
@@ -35,6 +37,8 @@ final class Checker {
   /** As documented; not the engine's constant, which a defect may change. */
   private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   final Set<KnownDefect> knownDefects = EnumSet.noneOf(KnownDefect.class);
 
   private final World world;
@@ -46,8 +50,14 @@ final class Checker {
   private final Map<Job, History> histories = new HashMap<>();
   private final Map<Long, Grant> grants = new HashMap<>();
   private final Map<List<Object>, Term> terms = new HashMap<>();
-  private final Map<Object, PeerIdentity> holders = new HashMap<>();
+  private final Map<Integer, String> leaders = new HashMap<>();
+  private final Map<Object, Holder> holders = new HashMap<>();
+  // By group and subject: the ids of the dead letters.
+  private final Map<List<String>, Set<Long>> deadLetters = new HashMap<>();
+  // By group and shard, while it is paused.
+  private final Map<List<Object>, Pause> pauses = new HashMap<>();
   private long latestMillis;
+  private boolean clocksWereWrong;
 
   /** One message in one group. */
   private record Job(String group, String subject, long id) {
@@ -66,6 +76,12 @@ final class Checker {
     boolean confirmed;
 
     int confirmedFailures;
+
+    /** A handler has asked for its dead letter. */
+    boolean givenUp;
+
+    int attempt;
+    long attemptBeganNanos;
   }
 
   /** One leadership of a shard, with the tokens that workers have stated to it. */
@@ -73,7 +89,16 @@ final class Checker {
 
   private record Grant(Term term, long nanos, long untilNanos) {}
 
-  private record PeerIdentity(long token, String worker) {}
+  private static final class Pause {
+    final long sinceNanos;
+    long grantedNanos = Long.MAX_VALUE;
+
+    Pause(long sinceNanos) {
+      this.sinceNanos = sinceNanos;
+    }
+  }
+
+  private record Holder(long token, String worker) {}
 
   Checker(World world) {
     this.world = world;
@@ -84,10 +109,12 @@ final class Checker {
   void elected(int shard, String node) {
     world.trace(node, "leads shard", shard);
     terms.put(List.of(shard, node), new Term(world.nanos(), new HashSet<>()));
+    leaders.put(shard, node);
   }
 
   void clockShowed(long millis) {
     latestMillis = Math.max(latestMillis, millis);
+    clocksWereWrong |= millis != world.millis();
   }
 
   void committed(int shard, Changes changes) {
@@ -106,25 +133,43 @@ final class Checker {
         .groups()
         .groups()
         .values()
-        .forEach(changed -> changed.ifPresent(group -> groupNames.put(group.id(), group.name())));
+        .forEach(changed -> changed.ifPresent(group -> changed(shard, group)));
     changes
         .groups()
         .deadLetters()
         .forEach(
             (key, letter) -> {
-              if (letter.isPresent()) {
-                Job job =
-                    new Job(
-                        requireNonNull(groupNames.get(key.groupId())),
-                        key.subject().name(),
-                        key.id());
-                world.trace("  dead letter", job);
-                history(job).finished = true;
-                if (!history(job).begun) {
-                  tolerate(KnownDefect.UNTRIED_DEAD_LETTER, job);
-                }
-              }
+              Job job =
+                  new Job(
+                      requireNonNull(groupNames.get(key.groupId())),
+                      key.subject().name(),
+                      key.id());
+              letter.ifPresentOrElse(
+                  stored -> deadLettered(job, stored), () -> lettersOf(job).remove(job.id));
             });
+  }
+
+  private void changed(int shard, Group group) {
+    groupNames.put(group.id(), group.name());
+    if (group.settings().getPaused()) {
+      pauses.putIfAbsent(List.of(group.name(), shard), new Pause(world.nanos()));
+    } else {
+      pauses.remove(List.of(group.name(), shard));
+    }
+  }
+
+  private void deadLettered(Job job, LogDeadLetter letter) {
+    world.trace("  dead letter", job);
+    History history = history(job);
+    Violation.unless(
+        history.givenUp || letter.getAttempts() == settings(job.group).getMaxAttempts(),
+        "a dead letter has attempts left",
+        job);
+    history.finished = true;
+    lettersOf(job).add(job.id);
+    if (!history.begun) {
+      tolerate(KnownDefect.UNTRIED_DEAD_LETTER, job);
+    }
   }
 
   /** Checks a frame at the moment when a leader sends it. */
@@ -155,6 +200,9 @@ final class Checker {
               world.nanos(),
               world.nanos() + TimeUnit.MILLISECONDS.toNanos(batch.getLeaseMillis())));
       batch.getMessagesList().forEach(message -> checkGrant(leader, group, message));
+      if (leader.id.equals(leaders.get(attach.getShard()))) {
+        checkNotPaused(group, attach.getShard());
+      }
       if (!settings(group).getUnordered()) {
         of(first.getSubject())
             .headMap(first.getId())
@@ -190,6 +238,35 @@ final class Checker {
         MessageFrame.deliverAtMillis(requireNonNull(stored).frame()) <= leader.millis(),
         "a delayed message is early",
         job);
+    Violation.unless(
+        !settings(group).getStopOnDeadLetter()
+            || lettersOf(job).stream().noneMatch(id -> id < job.id),
+        "a stopped subject continues",
+        job);
+    History history = history(job);
+    if (attempt > history.attempt) {
+      long waitedMillis =
+          TimeUnit.NANOSECONDS.toMillis(world.nanos() - history.attemptBeganNanos) + 1;
+      Violation.unless(
+          clocksWereWrong || waitedMillis >= settings(group).getRetryMinMillis(),
+          "a retry is early",
+          job,
+          attempt);
+      history.attempt = attempt;
+      history.attemptBeganNanos = world.nanos();
+    }
+  }
+
+  /**
+   * Allows the grants of one moment: a leader that stood still may serve before it sees the commit.
+   */
+  private void checkNotPaused(String group, int shard) {
+    Pause pause = pauses.get(List.of(group, shard));
+    if (pause != null && world.nanos() - pause.sinceNanos > MOMENT_NANOS) {
+      pause.grantedNanos = Math.min(pause.grantedNanos, world.nanos());
+      Violation.unless(
+          world.nanos() - pause.grantedNanos < MOMENT_NANOS, "a paused group continues", group);
+    }
   }
 
   // -- clients
@@ -218,8 +295,7 @@ final class Checker {
     if (own.untilNanos <= world.nanos()) {
       return;
     }
-    PeerIdentity other =
-        holders.put(exclusive(group, lease), new PeerIdentity(lease.getToken(), worker));
+    Holder other = holders.put(exclusive(group, lease), new Holder(lease.getToken(), worker));
     if (other == null
         || other.token == lease.getToken()
         || grant(other.token).untilNanos <= world.nanos()) {
@@ -238,7 +314,7 @@ final class Checker {
   }
 
   void lettingGo(String group, String worker, Lease lease) {
-    holders.remove(exclusive(group, lease), new PeerIdentity(lease.getToken(), worker));
+    holders.remove(exclusive(group, lease), new Holder(lease.getToken(), worker));
   }
 
   /** Returns what only one worker may hold. */
@@ -253,8 +329,9 @@ final class Checker {
   }
 
   void settling(String group, Settlement settlement) {
-    history(new Job(group, settlement.getLease())).finished |=
-        settlement.getAction() == Settlement.Action.ACK;
+    History history = history(new Job(group, settlement.getLease()));
+    history.finished |= settlement.getAction() == Settlement.Action.ACK;
+    history.givenUp |= settlement.getAction() == Settlement.Action.DEAD_LETTER;
   }
 
   void confirmed(String group, Settlement settlement) {
@@ -354,6 +431,10 @@ final class Checker {
 
   private History history(Job job) {
     return histories.computeIfAbsent(job, absent -> new History());
+  }
+
+  private Set<Long> lettersOf(Job job) {
+    return deadLetters.computeIfAbsent(List.of(job.group, job.subject), absent -> new HashSet<>());
   }
 
   private Grant grant(long token) {

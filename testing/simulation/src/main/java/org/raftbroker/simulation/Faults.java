@@ -1,7 +1,5 @@
 package org.raftbroker.simulation;
 
-import static java.time.Duration.ofSeconds;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,7 +11,7 @@ import java.util.stream.Stream;
  */
 final class Faults {
   /** Every fault ends within this time. */
-  static final Duration LONGEST = ofSeconds(9);
+  static final int LONGEST_MILLIS = 9_000;
 
   private final Cluster cluster;
   private final Clients clients;
@@ -49,7 +47,7 @@ final class Faults {
   }
 
   private Duration aWhile() {
-    return world.between(50, world.chance(0.5) ? 2_000 : LONGEST.toMillis());
+    return world.between(50, world.chance(0.5) ? 2_000 : LONGEST_MILLIS);
   }
 
   private void crash() {
@@ -90,7 +88,7 @@ final class Faults {
   private void cutClient() {
     String client = world.anyOf(clients.hosts());
     boolean outward = world.chance(0.5);
-    Duration duration = world.between(50, LONGEST.toMillis());
+    Duration duration = world.between(50, LONGEST_MILLIS);
     Node.IDS.forEach(node -> cut(outward ? client : node, outward ? node : client, duration));
     if (world.chance(0.5)) {
       transferLeadership();

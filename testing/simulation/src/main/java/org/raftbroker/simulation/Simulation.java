@@ -47,11 +47,13 @@ final class Simulation {
   /** Runs a seed on the calling thread, and passes on each line of its trace. */
   static Result run(long seed, Consumer<String> trace) {
     World world = new World(seed, trace);
-    try (ScratchDirectory directory = new ScratchDirectory();
+    try (ErrorLog log = new ErrorLog();
+        ScratchDirectory directory = new ScratchDirectory();
         Cluster cluster = new Cluster(world, directory.path)) {
       Throwable failure = null;
       try {
         new Simulation(cluster).run();
+        Violation.unless(log.errors.isEmpty(), "a node logs an error", log.errors);
       } catch (Violation | RuntimeException e) {
         failure = e;
       }
@@ -84,7 +86,7 @@ final class Simulation {
     }
     clients.endFaults();
     // The longest fault, the requests that it has delayed, and an election.
-    world.run(Faults.LONGEST.plusSeconds(10));
+    world.run(ofMillis(Faults.LONGEST_MILLIS).plusSeconds(10));
     world.trace("faults are over");
   }
 
@@ -121,7 +123,7 @@ final class Simulation {
                     what,
                     count,
                     "before the work",
-                    idle.get(what)));
+                    idle.getOrDefault(what, 0)));
   }
 
   /**

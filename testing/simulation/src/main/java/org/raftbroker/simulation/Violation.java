@@ -1,16 +1,17 @@
 package org.raftbroker.simulation;
 
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** A broken promise. An error, so that the engine's own handlers do not catch it. */
 final class Violation extends AssertionError {
   private static final long serialVersionUID = 1;
 
-  Violation(String promise, Object... details) {
+  Violation(String promise, @Nullable Object... details) {
     super(promise + ": " + Arrays.toString(details));
   }
 
-  static void unless(boolean holds, String promise, Object... details) {
+  static void unless(boolean holds, String promise, @Nullable Object... details) {
     if (!holds) {
       throw new Violation(promise, details);
     }

@@ -51,6 +51,19 @@ final class PlantedBugsTest {
         "a message overtakes|work is not finished"),
     THE_GRACE_PERIOD_NEVER_ENDS(
         DISPATCH + "GroupQueue", "scheduler.resumePostponed();", "", "work is not finished"),
+    ONE_ATTEMPT(
+        DISPATCH + "Leases",
+        "lease.getAttempt() >= group.settings().getMaxAttempts()",
+        "true",
+        "a dead letter has attempts left"),
+    NO_BACKOFF(
+        DISPATCH + "Leases", "group.backoffMillis(lease.getAttempt())", "0", "a retry is early"),
+    NO_PAUSE(
+        DISPATCH + "GroupQueue",
+        "!group().settings().getPaused() &&",
+        "",
+        "a paused group continues"),
+    NO_STOP(DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues"),
     SUBJECTS_HAVE_NO_LIMIT(
         DISPATCH + "MemoryLimits",
         "Math.min(MAX_SUBJECTS, inFlight() / 4)",

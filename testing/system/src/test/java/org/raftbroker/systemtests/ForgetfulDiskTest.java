@@ -37,9 +37,9 @@ class ForgetfulDiskTest {
 
   @Test
   void itsOwnChecksPass() {
-    Command.run(List.of("gofmt", "-d", "forgetful-disk"));
-    Command.run(List.of("go", "-C", "forgetful-disk", "vet", "."));
-    Command.run(List.of("go", "-C", "forgetful-disk", "test", "."));
+    Command.run(List.of("gofmt", "-d", "../forgetful-disk"));
+    Command.run(List.of("go", "-C", "../forgetful-disk", "vet", "."));
+    Command.run(List.of("go", "-C", "../forgetful-disk", "test", "."));
   }
 
   @Test

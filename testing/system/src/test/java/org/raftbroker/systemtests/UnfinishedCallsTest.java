@@ -137,9 +137,12 @@ class UnfinishedCallsTest {
     Connection connection = connect(BrokerGrpc.getBroadcastMethod(), 80);
     byte[] request = compressed(LARGE);
 
+    // All in one turn of the event loop. Answered calls once kept their requests until its end.
+    cluster.node(1).pause();
     for (int call = 0; call < 80; call++) {
       connection.write(DATA, END_STREAM, 2 * call + 1, request);
     }
+    cluster.node(1).resume();
 
     connection.awaitCancelled(60);
     assertOthersAreServed();

@@ -70,7 +70,7 @@ final class GroupQueue {
     this.leases = new Leases(term, cursors, workers, limits);
     this.createdNanos = term.nanos();
     this.usedNanos = createdNanos;
-    this.statusNanos = createdNanos;
+    this.statusNanos = createdNanos - STATUS_NANOS;
   }
 
   Group group() {

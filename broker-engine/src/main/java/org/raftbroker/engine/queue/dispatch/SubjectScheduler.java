@@ -352,7 +352,7 @@ final class SubjectScheduler {
   }
 
   /**
-   * Returns the beginning of a name up to the dot after its fair tokens; the whole name if it has
+   * Returns the beginning of a name up to the dot at the fairness depth; the whole name if it has
    * no such dot.
    */
   private String shareOf(String name) {
