@@ -59,6 +59,7 @@ import org.raftbroker.testservers.TestServers;
 @NeedsCassandra
 @NeedsPostgres
 @Tag("system")
+@Tag("slow")
 @Order(1)
 class SharedStorageTest {
   private static final Duration BOUND = Duration.ofMinutes(2);

@@ -11,7 +11,7 @@ import org.raftbroker.proto.Lease;
 final class HeldBatch {
   final long token;
 
-  /** In the order in which they must be settled. Only the first one's time batches. */
+  /** In the order in which they must be settled. Only the first one's time runs. */
   final Deque<Lease> leases;
 
   // A lost batch keeps its worker's slot without a time limit, but must not keep the queue in

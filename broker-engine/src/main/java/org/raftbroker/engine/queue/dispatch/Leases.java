@@ -245,7 +245,7 @@ final class Leases {
     }
   }
 
-  /** Ends the first lease of a batch; unless it is done, also the others. */
+  /** Ends the first lease of a batch; unless it is an ACK, also the others. */
   private void conclude(HeldBatch batch, Settlement settlement, Consumer<SettleStatus> answer) {
     SubjectQueue queue = batch.queue();
     Lease lease = drop(batch);

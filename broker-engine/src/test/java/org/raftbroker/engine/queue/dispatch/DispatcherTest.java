@@ -33,6 +33,7 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.LeaderOfOne;
@@ -68,6 +69,7 @@ import org.raftbroker.time.SystemScheduler;
 /**
  * One dispatcher with a real store, and workers that speak its frames. It has room for 64 subjects.
  */
+@Tag("integration")
 final class DispatcherTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
   private static final long GROUP_ID = 7;
