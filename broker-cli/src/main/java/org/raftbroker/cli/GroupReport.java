@@ -20,7 +20,7 @@ final class GroupReport {
   /** Returns the description of one group, one property for each line. */
   static String text(GroupDescription group) {
     GroupSettings settings = group.getSettings();
-    boolean counted = group.getCountedAtMillis() != 0;
+    boolean counted = !group.getSearching();
     String oldest =
         group.getOldestSubject().isEmpty()
             ? "none is due"
@@ -51,7 +51,7 @@ final class GroupReport {
   static List<Object> row(GroupDescription group) {
     return List.of(
         group.getName(),
-        group.getCountedAtMillis() == 0 ? "?" : group.getBacklog(),
+        group.getSearching() ? "?" : group.getBacklog(),
         group.getOldestAgeMillis() == 0 ? "-" : age(group),
         group.getInFlight(),
         group.getDeadLetters(),

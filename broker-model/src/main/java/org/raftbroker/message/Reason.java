@@ -58,7 +58,9 @@ public enum Reason {
   SETTLEMENT_INVALID,
   SETTLED_OUT_OF_ORDER,
   LEASE_LOST,
-  DEAD_LETTER_NOT_FOUND;
+  DEAD_LETTER_NOT_FOUND,
+  RETENTION_INVALID,
+  RETENTION_NOT_FOUND;
 
   /**
    * Returns whether a shard or one of its replicas did not serve the request, so that another

@@ -295,8 +295,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
         GroupDescription.newBuilder()
             .setName(group.name())
             .setSettings(GroupFormat.toApi(group.settings()))
-            .setCreatedAtMillis(group.createdAtMillis())
-            .setCountedAtMillis(Long.MAX_VALUE);
+            .setCreatedAtMillis(group.createdAtMillis());
     for (GroupState part : parts) {
       GroupCount count = part.getCount();
       if (count.getOldestAgeMillis() > sum.getOldestAgeMillis()) {
@@ -305,7 +304,6 @@ public record Groups(Leaders leaders, InstantSource clock) {
       }
       sum.setBacklog(sum.getBacklog() + count.getBacklog())
           .setStoppedSubjects(sum.getStoppedSubjects() + count.getStoppedSubjects())
-          .setCountedAtMillis(Math.min(sum.getCountedAtMillis(), count.getCountedAtMillis()))
           .setInFlight(sum.getInFlight() + part.getInFlight())
           .setDeadLetters(sum.getDeadLetters() + part.getGroup().getDeadLetters())
           .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));

@@ -93,7 +93,7 @@ final class FailingGroup {
   private long countedBacklog() throws TimeoutException {
     for (long endNanos = System.nanoTime() + BOUND.toNanos(); System.nanoTime() - endNanos < 0; ) {
       var described = clients.get(0).groups().describe("failing").join();
-      if (described.getCountedAtMillis() > 0) {
+      if (!described.getSearching()) {
         return described.getBacklog();
       }
     }

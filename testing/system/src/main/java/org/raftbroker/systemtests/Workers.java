@@ -222,7 +222,7 @@ public final class Workers implements Callable<Integer> {
 
   private boolean isSettled(GroupDescription group) {
     say("backlog %,d, in flight %,d".formatted(group.getBacklog(), group.getInFlight()));
-    boolean isFresh = group.getCountedAtMillis() > System.currentTimeMillis() - 2_000;
+    boolean isFresh = !group.getSearching();
     return isFresh && group.getBacklog() == 0;
   }
 

@@ -292,7 +292,7 @@ final class Leases {
               answer);
         }
       }
-      case EXTEND, ACTION_UNSPECIFIED, UNRECOGNIZED ->
+      case EXTEND, START, ACTION_UNSPECIFIED, UNRECOGNIZED ->
           throw new IllegalStateException(settlement.getAction() + " ends no lease");
     }
     if (settlement.getAction() != Settlement.Action.ACK) {
