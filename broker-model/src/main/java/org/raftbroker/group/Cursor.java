@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * <p>It records the exceptions, not the acknowledgements above a floor. So a failing message of an
  * unordered group takes one place, however many messages overtake it.
  *
- * <p>An open id takes 24 bytes of heap and about 4 on disk. The reasons of failures can be a
+ * <p>An open id takes 24 bytes of heap and about 5 on disk. The reasons of failures can be a
  * hundred times larger, so they have rows of their own.
  *
  * <p>Belongs to the thread that has read it. Every replica and the leader's dispatcher apply the
@@ -36,14 +36,26 @@ public final class Cursor {
    * The history of a message that is not settled.
    *
    * @param failures attempts that have counted
+   * @param suspicions how often its lease has ended without a settlement, since a handler last
+   *     reported on it
    * @param dueMillis no attempt begins earlier; since the Unix epoch
    */
-  public record Open(long id, int failures, long dueMillis) {}
+  public record Open(long id, int failures, int suspicions, long dueMillis) {
+    public boolean hasFailed() {
+      return failures > 0 || suspicions > 0;
+    }
+  }
 
   private final OpenIds open = new OpenIds();
   private long passedId;
   // The dead letter that has stopped the subject; 0 if none has.
   private long stoppedId;
+  // Up to this id, messages were in a batch whose lease ended without a settlement.
+  private long suspectId;
+  // The highest id that a resent dead letter has got; 0 if none has.
+  private long resentId;
+  // The dead letter that was resent in its old place; 0 if none is unsettled.
+  private long replayId;
   private boolean started;
 
   /**
@@ -52,6 +64,61 @@ public final class Cursor {
    */
   public boolean isStarted() {
     return started;
+  }
+
+  /** Makes a cursor that is not started begin after an id. */
+  public void startAfter(long id) {
+    started = true;
+    passedId = id;
+  }
+
+  /** Returns whether it needs no row. */
+  public boolean isEmpty() {
+    return !started && resentId == 0;
+  }
+
+  /** Returns whether a message must be delivered in a batch of its own. */
+  public boolean isSuspect(long id) {
+    return id <= suspectId;
+  }
+
+  /** Returns whether an id may be that of a resent dead letter. */
+  public boolean mayBeResent(long id) {
+    return id <= resentId || id == replayId;
+  }
+
+  /** Returns whether an id is before a subject's first one, and has no copy of its own. */
+  public boolean isRemoved(long id, long firstKeptId) {
+    return id < firstKeptId && id != replayId;
+  }
+
+  /** Returns the highest id that may have a message for the group. */
+  public long head(long lastMessageId) {
+    return Math.max(lastMessageId, Math.max(resentId, replayId));
+  }
+
+  /** Returns how many ids of a subject are neither settled nor removed. */
+  public long backlog(long firstKeptId, long lastMessageId) {
+    return unsettled(firstKeptId, head(lastMessageId))
+        + (replayId != 0 && replayId < firstKeptId ? 1 : 0);
+  }
+
+  /**
+   * Records that a dead letter was resent with an id. If it has stopped the subject, this must be
+   * its own id, and the subject continues there.
+   */
+  public void resend(long id) {
+    if (id == stoppedId) {
+      stoppedId = 0;
+      passedId = id - 1;
+      replayId = id;
+    } else {
+      resentId = Math.max(resentId, id);
+    }
+  }
+
+  public boolean isStoppedBy(long id) {
+    return id == stoppedId;
   }
 
   public boolean isStopped() {
@@ -68,7 +135,8 @@ public final class Cursor {
   }
 
   private Open openAt(int index) {
-    return new Open(open.id(index), open.failures(index), open.dueMillis(index));
+    return new Open(
+        open.id(index), open.failures(index), open.suspicions(index), open.dueMillis(index));
   }
 
   /** Returns the heap that its open ids take, in bytes. */
@@ -84,7 +152,7 @@ public final class Cursor {
   /** Returns the history of an id; null if it is settled. */
   public @Nullable Open unsettled(long id) {
     if (id > passedId) {
-      return new Open(id, 0, 0);
+      return new Open(id, 0, 0, 0);
     }
     int index = open.indexFrom(id);
     return index < open.size() && open.id(index) == id ? openAt(index) : null;
@@ -112,7 +180,7 @@ public final class Cursor {
   /**
    * Applies a step and returns true, or refuses it and changes nothing.
    *
-   * @param forgiven receives each id whose failures the step forgets or replaces
+   * @param forgiven receives each id whose failures the step forgets
    */
   public boolean apply(Group group, Step step, LongConsumer forgiven) {
     long id = step.id();
@@ -121,25 +189,31 @@ public final class Cursor {
     boolean isHeld = before != null && isNext && step.attempt() == before.failures + 1;
     boolean allowed =
         switch (step.kind()) {
-          case ACK, RETRY, RELEASE, DEAD_LETTER -> isHeld;
+          case ACK, RETRY, RELEASE, SUSPECT, EXPIRE, DEAD_LETTER -> isHeld;
           case SKIP -> isNext && step.toId() >= id;
           case SEEK -> id >= 1;
-          case DROP, RESEND -> id == stoppedId && isStopped();
+          case DROP -> id == stoppedId && isStopped();
+          case RESEND, SCHEDULE -> false;
         };
     if (allowed) {
       started = true;
-      change(group, step, before == null ? 0 : before.failures, forgiven);
+      change(group, step, before == null ? new Open(id, 0, 0, 0) : before, forgiven);
     }
     return allowed;
   }
 
-  private void change(Group group, Step step, int failures, LongConsumer forgiven) {
+  private void change(Group group, Step step, Open before, LongConsumer forgiven) {
     long id = step.id();
     switch (step.kind()) {
       case ACK -> settle(id, id, forgiven);
       case SKIP -> settle(id, step.toId(), forgiven);
-      case RETRY -> reopen(id, step.attempt(), step.dueMillis(), forgiven);
-      case RELEASE -> reopen(id, failures, step.dueMillis(), kept -> {});
+      case RETRY -> reopen(step, step.attempt(), 0);
+      case RELEASE -> reopen(step, before.failures, before.suspicions);
+      case SUSPECT, EXPIRE -> {
+        int failures = step.kind() == Step.Kind.EXPIRE ? step.attempt() : before.failures;
+        reopen(step, failures, Math.min(before.suspicions + 1, Byte.MAX_VALUE));
+        suspectId = Math.max(suspectId, step.toId());
+      }
       case DEAD_LETTER -> {
         settle(id, id, forgiven);
         stoppedId = group.settings().getStopOnDeadLetter() ? id : 0;
@@ -148,14 +222,22 @@ public final class Cursor {
         close(0, open.size(), forgiven);
         passedId = id - 1;
         stoppedId = 0;
+        suspectId = 0;
+        replayId = id <= replayId ? replayId : 0;
       }
-      case DROP, RESEND -> stoppedId = 0;
+      case DROP -> stoppedId = 0;
+      case RESEND, SCHEDULE -> throw new IllegalStateException(step.kind() + " is never allowed");
     }
   }
 
   private void settle(long fromId, long toId, LongConsumer forgiven) {
+    replayId = fromId <= replayId && replayId <= toId ? 0 : replayId;
+    pass(fromId, toId, forgiven);
+  }
+
+  private void pass(long fromId, long toId, LongConsumer forgiven) {
     for (long overtaken = passedId + 1; overtaken < fromId; overtaken++) {
-      open.insert(open.size(), overtaken, 0, 0);
+      open.insert(open.size(), overtaken, 0, 0, 0);
     }
     passedId = Math.max(passedId, toId);
     if (open.size() > 0) {
@@ -165,29 +247,34 @@ public final class Cursor {
 
   private void close(int fromIndex, int toIndex, LongConsumer forgiven) {
     for (int i = fromIndex; i < toIndex; i++) {
-      if (open.failures(i) > 0) {
+      if (openAt(i).hasFailed()) {
         forgiven.accept(open.id(i));
       }
     }
     open.remove(fromIndex, toIndex);
   }
 
-  private void reopen(long id, int failures, long dueMillis, LongConsumer forgiven) {
-    settle(id, id, forgiven);
-    open.insert(open.indexFrom(id), id, failures, dueMillis);
+  private void reopen(Step step, int failures, int suspicions) {
+    pass(step.id(), step.id(), kept -> {});
+    open.insert(open.indexFrom(step.id()), step.id(), failures, suspicions, step.dueMillis());
   }
 
   /** Returns the value of its row. Ids and times are differences, because neighbours are close. */
   public byte[] encode() {
-    byte[] row = new byte[MAX_NUMBER_BYTES * (3 + 3 * open.size())];
+    byte[] row = new byte[MAX_NUMBER_BYTES * (7 + 4 * open.size())];
     CodedOutputStream out = CodedOutputStream.newInstance(row);
     try {
+      out.writeBoolNoTag(started);
       out.writeInt64NoTag(passedId);
       out.writeInt64NoTag(stoppedId);
+      out.writeInt64NoTag(suspectId);
+      out.writeInt64NoTag(resentId);
+      out.writeInt64NoTag(replayId);
       out.writeInt32NoTag(open.size());
       for (int i = 0; i < open.size(); i++) {
         out.writeInt64NoTag(open.id(i) - (i == 0 ? 0 : open.id(i - 1)));
         out.writeInt32NoTag(open.failures(i));
+        out.writeInt32NoTag(open.suspicions(i));
         out.writeSInt64NoTag(open.dueMillis(i) - (i == 0 ? 0 : open.dueMillis(i - 1)));
       }
     } catch (IOException e) {
@@ -204,17 +291,21 @@ public final class Cursor {
     }
     CodedInputStream in = CodedInputStream.newInstance(row);
     try {
-      cursor.started = true;
+      cursor.started = in.readBool();
       cursor.passedId = in.readInt64();
       cursor.stoppedId = in.readInt64();
+      cursor.suspectId = in.readInt64();
+      cursor.resentId = in.readInt64();
+      cursor.replayId = in.readInt64();
       cursor.open.reserve(in.readInt32());
       long id = 0;
       long dueMillis = 0;
       while (!in.isAtEnd()) {
         id += in.readInt64();
         int failures = in.readInt32();
+        int suspicions = in.readInt32();
         dueMillis += in.readSInt64();
-        cursor.open.insert(cursor.open.size(), id, failures, dueMillis);
+        cursor.open.insert(cursor.open.size(), id, failures, suspicions, dueMillis);
       }
     } catch (IOException e) {
       throw new IllegalStateException("a cursor cannot be decoded", e);

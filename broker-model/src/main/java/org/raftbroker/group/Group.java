@@ -17,7 +17,6 @@ import org.raftbroker.proto.log.LogGroupSettings;
  * @param revision new with each change; never {@link #NO_REVISION}
  * @param startMillis a subject without a cursor starts with the messages published at or after this
  *     log time
- * @param deadLetters the number of dead letters in this shard
  */
 public record Group(
     String name,
@@ -27,9 +26,14 @@ public record Group(
     long revision,
     long createdAtMillis,
     long startMillis,
-    long deadLetters) {
+    Progress progress) {
   /** The revision of a group that does not exist. */
   public static final long NO_REVISION = 0;
+
+  /** Most groups of a cluster. Every replica has all of them in memory. */
+  public static final int MAX_COUNT = 4096;
+
+  private static final int FAIR_BUCKETS = 256;
 
   public static long revisionOf(@Nullable Group group) {
     return group == null ? NO_REVISION : group.revision;
@@ -62,7 +66,36 @@ public record Group(
     return !settings.getUnordered();
   }
 
-  /** Returns the delay after a failed attempt, in milliseconds. */
+  /**
+   * Returns the beginning of a subject's name up to the dot at the fairness depth; the whole name
+   * if it has no such dot.
+   */
+  public String share(Subject subject) {
+    int end = 0;
+    for (int tokens = settings.getFairnessDepth(); tokens > 0; tokens--) {
+      end = subject.name().indexOf('.', end) + 1;
+      if (end == 0) {
+        return subject.name();
+      }
+    }
+    return subject.name().substring(0, end);
+  }
+
+  /** Returns into how many parts its index of pending work is divided. */
+  public int buckets() {
+    return settings.getFairnessDepth() == 0 ? 1 : FAIR_BUCKETS;
+  }
+
+  /**
+   * Returns the part of the index that has a subject. Shares hash to buckets, so that a leader
+   * finds a small share beside a flood without knowing all shares (McKenney, Stochastic Fairness
+   * Queueing, 1990).
+   */
+  public int bucket(Subject subject) {
+    return Math.floorMod(share(subject).hashCode(), buckets());
+  }
+
+  /** Returns the delay after a failed attempt, in milliseconds, without jitter. */
   public long backoffMillis(int attempt) {
     // A delay has at most 27 bits, so 32 more cannot overflow.
     return Math.min(
@@ -70,24 +103,27 @@ public record Group(
   }
 
   public Group withSettings(LogGroupSettings changed, long newRevision) {
-    return new Group(
-        name, changed, id, epoch, newRevision, createdAtMillis, startMillis, deadLetters);
+    return new Group(name, changed, id, epoch, newRevision, createdAtMillis, startMillis, progress);
   }
 
   /** Returns the group without its cursors, starting again at a time. */
   public Group soughtTo(long millis, long newRevision) {
     return new Group(
-        name, settings, id, newRevision, newRevision, createdAtMillis, millis, deadLetters);
+        name, settings, id, newRevision, newRevision, createdAtMillis, millis, progress);
   }
 
   /** Returns the group with the values that differ from shard to shard. */
-  public Group inShard(long ownStartMillis, long ownDeadLetters) {
+  public Group inShard(long ownStartMillis, Progress ownProgress) {
     return new Group(
-        name, settings, id, epoch, revision, createdAtMillis, ownStartMillis, ownDeadLetters);
+        name, settings, id, epoch, revision, createdAtMillis, ownStartMillis, ownProgress);
   }
 
   public LogGroup toProto() {
-    return LogGroup.newBuilder()
+    LogGroup.Builder proto = LogGroup.newBuilder();
+    if (progress.searchedName() != null) {
+      proto.setSearchedName(progress.searchedName());
+    }
+    return proto
         .setName(name)
         .setSettings(settings)
         .setId(id)
@@ -95,7 +131,11 @@ public record Group(
         .setRevision(revision)
         .setCreatedAtMillis(createdAtMillis)
         .setStartMillis(startMillis)
-        .setDeadLetters(deadLetters)
+        .setBacklog(progress.backlog())
+        .setSettled(progress.settled())
+        .setRemoved(progress.removed())
+        .setStoppedSubjects(progress.stoppedSubjects())
+        .setDeadLetters(progress.deadLetters())
         .build();
   }
 
@@ -108,6 +148,12 @@ public record Group(
         proto.getRevision(),
         proto.getCreatedAtMillis(),
         proto.getStartMillis(),
-        proto.getDeadLetters());
+        new Progress(
+            proto.getBacklog(),
+            proto.getSettled(),
+            proto.getRemoved(),
+            proto.getStoppedSubjects(),
+            proto.getDeadLetters(),
+            proto.hasSearchedName() ? proto.getSearchedName() : null));
   }
 }

@@ -3,8 +3,8 @@ package org.raftbroker.group;
 import java.util.Arrays;
 
 /**
- * The open ids of a cursor in rising order, each with its failures and due time. They share one
- * array, because every replica decodes them for each entry that touches the cursor.
+ * The open ids of a cursor in rising order, each with its history. They share one array, because
+ * every replica decodes them for each entry that touches the cursor.
  */
 final class OpenIds {
   private static final int FIELDS = 3;
@@ -32,6 +32,10 @@ final class OpenIds {
     return (int) fields[FIELDS * index + 1];
   }
 
+  int suspicions(int index) {
+    return (int) (fields[FIELDS * index + 1] >>> Integer.SIZE);
+  }
+
   long dueMillis(int index) {
     return fields[FIELDS * index + 2];
   }
@@ -51,14 +55,14 @@ final class OpenIds {
     return low;
   }
 
-  void insert(int index, long id, int failures, long dueMillis) {
+  void insert(int index, long id, int failures, int suspicions, long dueMillis) {
     if (FIELDS * size == fields.length) {
       reserve(size + 1 + size / 4);
     }
     int at = FIELDS * index;
     System.arraycopy(fields, at, fields, at + FIELDS, FIELDS * size++ - at);
     fields[at] = id;
-    fields[at + 1] = failures;
+    fields[at + 1] = (long) suspicions << Integer.SIZE | failures;
     fields[at + 2] = dueMillis;
   }
 

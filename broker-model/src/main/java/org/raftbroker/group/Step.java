@@ -9,11 +9,11 @@ import org.raftbroker.proto.log.LogDeadLetter;
  * One change of a group in one subject.
  *
  * @param attempt the attempt that ends; the step is refused if the message is at another one
- * @param toId for {@code SKIP}, the last id
- * @param dueMillis for {@code RETRY} and {@code RELEASE}, the time of the next attempt, since the
- *     Unix epoch
+ * @param toId the last id that a {@code SKIP} passes, that a {@code SUSPECT} concerns, or that a
+ *     {@code SCHEDULE} knows of
+ * @param dueMillis the time of the next attempt, since the Unix epoch
  * @param resentBytes for {@code RESEND}, the size of the dead letter
- * @param reason for {@code RETRY}, what went wrong
+ * @param reason what went wrong
  * @param deadLetter for {@code DEAD_LETTER}, with the content, because the message may have left
  *     the store
  */
@@ -34,6 +34,13 @@ public record Step(
     RETRY,
     /** Delays the message without counting the attempt. */
     RELEASE,
+    /**
+     * Delays the first message of a batch whose lease has ended without a settlement. Any message
+     * of the worker may be the cause, so the attempt does not count.
+     */
+    SUSPECT,
+    /** Like {@code SUSPECT}, but counts the attempt: the worker held nothing else. */
+    EXPIRE,
     /** Settles the message and stores its dead letter. */
     DEAD_LETTER,
     /** Passes ids that have no message (any more), or are before the group's start. */
@@ -42,8 +49,10 @@ public record Step(
     SEEK,
     /** Removes a dead letter. */
     DROP,
-    /** Removes a dead letter and publishes its content. */
-    RESEND
+    /** Removes a dead letter and makes its content a message of this group alone. */
+    RESEND,
+    /** Sets the subject's time in the index of pending work. Does not change the cursor. */
+    SCHEDULE
   }
 
   public static Step ack(Subject subject, long id, int attempt) {
@@ -56,6 +65,19 @@ public record Step(
 
   public static Step release(Subject subject, long id, int attempt, long atMillis) {
     return new Step(Kind.RELEASE, subject, id, attempt, 0, atMillis, 0, "", null);
+  }
+
+  public static Step suspect(
+      Subject subject, long id, int attempt, long toId, long atMillis, String reason) {
+    return new Step(Kind.SUSPECT, subject, id, attempt, toId, atMillis, 0, reason, null);
+  }
+
+  public static Step expire(Subject subject, long id, int attempt, long atMillis, String reason) {
+    return new Step(Kind.EXPIRE, subject, id, attempt, id, atMillis, 0, reason, null);
+  }
+
+  public static Step schedule(Subject subject, long knownHead, long atMillis) {
+    return new Step(Kind.SCHEDULE, subject, 0, 0, knownHead, atMillis, 0, "", null);
   }
 
   public static Step deadLetter(LogDeadLetter letter) {
@@ -80,12 +102,17 @@ public record Step(
     return new Step(kind, subject, id, 0, 0, 0, 0, "", null);
   }
 
-  /** Returns a {@code RESEND} that weighs as much as the letter that it publishes. */
+  /** Returns a {@code RESEND} that weighs as much as its letter. */
   public static Step resend(Subject subject, long id, int letterBytes) {
     return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, "", null);
   }
 
-  /** Returns an upper bound of its bytes in the log, and of the message that it publishes. */
+  /** Returns whether it records a failure, with its reason. */
+  public boolean isFailure() {
+    return kind == Kind.RETRY || kind == Kind.SUSPECT || kind == Kind.EXPIRE;
+  }
+
+  /** Returns an upper bound of its bytes in the log, and of the letter that it resends. */
   public int weight() {
     int letter = deadLetter == null ? 0 : deadLetter.getSerializedSize();
     return 48

@@ -3,7 +3,7 @@ package org.raftbroker.group;
 /**
  * What the log has done with a {@link Step}.
  *
- * @param resentId the id that an applied {@code RESEND} has published; otherwise 0
+ * @param resentId the id that an applied {@code RESEND} has given to its message; otherwise 0
  */
 public record StepResult(boolean isApplied, long resentId) {
   public static final StepResult REJECTED = new StepResult(false, 0);

@@ -1,8 +1,13 @@
 package org.raftbroker.message;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A set of subjects, written like a subject. The token {@code *} stands for any one token; {@code
@@ -72,11 +77,14 @@ public final class SubjectPattern {
     return text.indexOf('*') >= 0 || text.indexOf('>') >= 0;
   }
 
-  /** Returns the fewest prefixes such that each given text begins with one of them, sorted. */
+  /**
+   * Returns the fewest prefixes such that each given text begins with one of them, sorted by their
+   * UTF-8 bytes.
+   */
   public static List<String> separate(Stream<String> prefixes) {
     List<String> separate = new ArrayList<>();
     prefixes
-        .sorted()
+        .sorted(Comparator.comparing(prefix -> prefix.getBytes(UTF_8), Arrays::compareUnsigned))
         .forEachOrdered(
             prefix -> {
               if (separate.isEmpty() || !prefix.startsWith(separate.get(separate.size() - 1))) {
@@ -91,6 +99,16 @@ public final class SubjectPattern {
     int star = text.indexOf('*');
     int end = star >= 0 ? star : text.indexOf('>');
     return end < 0 ? text : text.substring(0, end);
+  }
+
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof SubjectPattern that && text.equals(that.text);
+  }
+
+  @Override
+  public int hashCode() {
+    return text.hashCode();
   }
 
   @Override

@@ -18,6 +18,16 @@ public record SubjectSettings(
     long maxBytes) {
   public static final SubjectSettings DEFAULT = new SubjectSettings(0, 0, 0, 0, 0);
 
+  /** Returns these settings, with those of {@code other} wherever nothing is set. */
+  public SubjectSettings orElse(SubjectSettings other) {
+    return new SubjectSettings(
+        defaultExpirationSeconds == 0 ? other.defaultExpirationSeconds : defaultExpirationSeconds,
+        maxBodyBytes == 0 ? other.maxBodyBytes : maxBodyBytes,
+        maxMessages == 0 ? other.maxMessages : maxMessages,
+        maxAgeSeconds == 0 ? other.maxAgeSeconds : maxAgeSeconds,
+        maxBytes == 0 ? other.maxBytes : maxBytes);
+  }
+
   /** Returns how many seconds a message lives if its publisher wanted so many; 0: for ever. */
   public int expirationSeconds(int wanted) {
     int seconds = wanted == 0 ? defaultExpirationSeconds : wanted;

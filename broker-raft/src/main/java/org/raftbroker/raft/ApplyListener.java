@@ -2,6 +2,7 @@ package org.raftbroker.raft;
 
 import java.util.List;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.storage.Changes;
 
 /** Is notified of what this node's replicas apply. */
 public interface ApplyListener {
@@ -12,13 +13,16 @@ public interface ApplyListener {
    *
    * @param messages in the order in which they got their ids; subjects may be mixed
    */
-  void onApplied(int shard, List<StoredMessage> messages);
+  default void onApplied(int shard, List<StoredMessage> messages) {}
+
+  /** Called after {@link #onApplied}, on the same thread, with all that the entry has changed. */
+  default void onChanged(int shard, Changes changes) {}
 
   /**
    * Called when this replica has skipped ahead by installing a snapshot: the store now has messages
    * that {@link #onApplied} never reported. Runs on the shard's apply thread.
    */
-  void onSkippedAhead(int shard);
+  default void onSkippedAhead(int shard) {}
 
   /**
    * Called when this node's replica has started or stopped serving; {@link
@@ -26,7 +30,7 @@ public interface ApplyListener {
    * before it stopped has been reported, and everything that is applied after it starts will be.
    * Any thread; must not block or throw.
    */
-  void onReplicaChanged(int shard);
+  default void onReplicaChanged(int shard) {}
 
   /** Returns a listener that notifies these, in this order. */
   static ApplyListener all(ApplyListener... listeners) {
@@ -35,6 +39,13 @@ public interface ApplyListener {
       public void onApplied(int shard, List<StoredMessage> messages) {
         for (ApplyListener listener : listeners) {
           listener.onApplied(shard, messages);
+        }
+      }
+
+      @Override
+      public void onChanged(int shard, Changes changes) {
+        for (ApplyListener listener : listeners) {
+          listener.onChanged(shard, changes);
         }
       }
 

@@ -236,7 +236,9 @@ final class LocalReplica implements ShardQueries {
   private MessageRange readStore(Subject subject, long fromId, int maxBytes) {
     // Read the head before the messages: a message that is applied in between is then above
     // completeTo, not missing below it.
-    long head = reader.head(subject);
+    // A reader may have known a subject that is forgotten by now.
+    SubjectState state = reader.subject(subject);
+    long head = state == null ? reader.retention().floor(subject) : state.lastId();
     List<StoredMessage> messages = reader.read(subject, fromId, maxBytes);
     long bytes = 0;
     for (StoredMessage message : messages) {
@@ -297,7 +299,7 @@ final class LocalReplica implements ShardQueries {
 
   @Override
   public CompletableFuture<SubjectSettings> readSettings(Subject subject) {
-    return onDisk(() -> reader.settings(subject));
+    return onDisk(() -> reader.limits(subject));
   }
 
   @Override

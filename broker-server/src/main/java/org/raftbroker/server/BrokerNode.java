@@ -14,6 +14,8 @@ import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.queue.Leaders;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.retention.RetentionPolicies;
+import org.raftbroker.engine.retention.Sweepers;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
@@ -96,6 +98,8 @@ public final class BrokerNode {
   private final PatternDelivery patterns;
   private final Dispatchers dispatchers;
   private final Groups groups;
+  private final RetentionPolicies retention;
+  private final Sweepers sweepers;
   private final ApplyListener applied;
   private final ControlPlane controlPlane;
   private final Security security;
@@ -183,9 +187,11 @@ public final class BrokerNode {
             ratis.shards(), matches, new PeerMatches(directory, peers), clock, scheduler, metrics);
     long groupHeapBytes = Runtime.getRuntime().maxMemory() / 8;
     dispatchers = new Dispatchers(ratis.replicatedShards(), clock, scheduler, groupHeapBytes);
-    groups =
-        new Groups(new Leaders(self.id(), ratis.shards(), dispatchers, peers, scheduler), clock);
-    applied = ApplyListener.all(delivery, dispatchers, matches);
+    Leaders leaders = new Leaders(self.id(), ratis.shards(), dispatchers, peers, scheduler);
+    groups = new Groups(leaders, clock);
+    retention = new RetentionPolicies(self.id(), ratis.shards(), leaders::ask, scheduler);
+    sweepers = new Sweepers(ratis.replicatedShards(), clock, scheduler);
+    applied = ApplyListener.all(delivery, dispatchers, matches, sweepers);
     controlPlane = new ControlPlane(config, map, ratis, peers, membership, applied);
     security = new Security(config.security(), own, controlPlane.editor(), ratis.shards(), clock);
     PeerBroadcast broadcast = new PeerBroadcast(delivery, patterns, peers, clock);
@@ -224,6 +230,7 @@ public final class BrokerNode {
             new ClusterAdmin(map, controlPlane.editor()),
             new AccessAdmin(security.policy, peers),
             groups,
+            retention,
             security.quotas,
             delivery,
             () -> readiness().ready(),
@@ -321,6 +328,8 @@ public final class BrokerNode {
     delivery.start();
     dispatchers.start();
     groups.startRepairs();
+    retention.startRepairs();
+    sweepers.start();
     grpc.start();
     // Waits some seconds for other nodes if they are starting too. Shards elect leaders meanwhile.
     membership.start();
@@ -448,6 +457,7 @@ public final class BrokerNode {
     }
     ratis.drain(Duration.ofSeconds(1));
     dispatchers.close();
+    sweepers.close();
     matches.close();
     scheduler.close();
     feeds.close();

@@ -3,10 +3,12 @@ package org.raftbroker.storage;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.retention.Retention;
 
 /**
  * Everything that one log entry changes in a shard, written atomically. Values are absolute, so
@@ -38,7 +40,7 @@ public record Changes(
     ArchiveState archive,
     List<BacklogRange> backlog,
     List<BacklogRange> archived,
-    Retention retention,
+    Kept kept,
     @Nullable VersionedMap clusterMap,
     GroupChanges groups) {
 
@@ -65,27 +67,35 @@ public record Changes(
    *     removal ended
    * @param aging up to which id a subject may have messages that outlive its maximum age; 0 if it
    *     has none any more
+   * @param forgotten subjects whose rows are deleted; their last states are among the changed ones
+   * @param policies the retention policies, if the entry changed them or their floors
    */
-  public record Retention(
+  public record Kept(
       Map<Subject, SubjectSettings> settings,
       List<SizeMark> marks,
       Map<Subject, Boolean> removals,
       List<RemovedRange> removed,
-      Map<Subject, Long> aging) {
-    public static final Retention NONE =
-        new Retention(Map.of(), List.of(), Map.of(), List.of(), Map.of());
+      Map<Subject, Long> aging,
+      Set<Subject> forgotten,
+      @Nullable Retention policies) {
+    public static final Kept NONE =
+        new Kept(Map.of(), List.of(), Map.of(), List.of(), Map.of(), Set.of(), null);
 
-    public Retention {
+    public Kept {
       settings = Collections.unmodifiableMap(settings);
       marks = List.copyOf(marks);
       removals = Collections.unmodifiableMap(removals);
       removed = List.copyOf(removed);
       aging = Collections.unmodifiableMap(aging);
+      forgotten = Collections.unmodifiableSet(forgotten);
     }
   }
 
   /** The size of a subject's frames up to an id; recorded once for every so many bytes. */
-  public record SizeMark(Subject subject, long id, long publishedBytes) {}
+  public record SizeMark(Subject subject, long id, long publishedBytes) {
+    /** Bytes between two marks of a subject; a limit in bytes is enforced in these steps. */
+    public static final long BYTES = 64 * 1024;
+  }
 
   /** A range of a subject's ids, with the number and size of its messages in the store. */
   public record RemovedRange(

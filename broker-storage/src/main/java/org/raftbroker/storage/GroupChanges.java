@@ -3,8 +3,11 @@ package org.raftbroker.storage;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
@@ -12,23 +15,45 @@ import org.raftbroker.proto.log.LogDeadLetter;
  * What one log entry changes in groups. In the maps, empty values are rows to delete.
  *
  * @param reasons why the last attempt of an unsettled message failed
- * @param endedEpochs epochs whose cursors and reasons are deleted, including those that this entry
- *     changed
+ * @param resent in the order in which they must be written
+ * @param workers the generation of each worker that may hold leases
+ * @param endedEpochs epochs whose rows are deleted, including those that this entry changed
  * @param endedGroups ids of groups whose dead letters are deleted, including those of this entry
+ * @param wakeups are not stored, but tell the leader where to look
  */
 public record GroupChanges(
     Map<String, Optional<Group>> groups,
     Map<CursorKey, Cursor> cursors,
+    Map<CursorKey, Optional<Pending>> pending,
     Map<ReasonKey, Optional<String>> reasons,
     Map<DeadLetterKey, Optional<LogDeadLetter>> deadLetters,
+    List<Resent> resent,
+    Map<WorkerKey, Optional<Long>> workers,
     List<Long> endedEpochs,
-    List<Long> endedGroups) {
+    List<Long> endedGroups,
+    List<Wakeup> wakeups) {
+
   public static final GroupChanges NONE =
-      new GroupChanges(Map.of(), Map.of(), Map.of(), Map.of(), List.of(), List.of());
+      new GroupChanges(
+          Map.of(), Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(),
+          List.of(), List.of());
 
   public record CursorKey(long epoch, Subject subject) {}
 
   public record ReasonKey(long epoch, Subject subject, long id) {}
 
   public record DeadLetterKey(long groupId, Subject subject, long id) {}
+
+  public record WorkerKey(long epoch, long session) {}
+
+  /** Stores a resent dead letter; without a message, deletes those in a range of ids. */
+  public record Resent(CursorKey key, long fromId, long toId, @Nullable StoredMessage message) {}
+
+  /**
+   * Reports that the messages of a group's subject have changed.
+   *
+   * @param pending null if the subject has no work
+   * @param state null if the subject was forgotten
+   */
+  public record Wakeup(CursorKey key, @Nullable Pending pending, @Nullable SubjectState state) {}
 }

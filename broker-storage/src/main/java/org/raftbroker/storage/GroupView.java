@@ -1,8 +1,10 @@
 package org.raftbroker.storage;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
@@ -10,6 +12,12 @@ import org.raftbroker.proto.log.LogDeadLetter;
 public interface GroupView {
   /** Returns a group; null if it does not exist. */
   @Nullable Group group(String name);
+
+  /** Returns the groups that have a subject. Never touches the disk. */
+  List<Group> groupsOf(Subject subject);
+
+  /** Returns a subject's entry in the index of pending work; null if it has none. */
+  @Nullable Pending pending(Group group, Subject subject);
 
   /** Returns a copy of a group's cursor in a subject, which the caller may change. */
   Cursor cursor(Group group, Subject subject);

@@ -1,14 +1,17 @@
 package org.raftbroker.storage;
 
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalInt;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.retention.Retention;
 
 /**
  * Reads what this replica has applied. Any thread; each call sees a consistent state that is at
@@ -59,7 +62,16 @@ public interface ShardReader extends GroupView {
   /** Returns the subject's state; null if it never existed. A deleted subject still has a state. */
   @Nullable SubjectState subject(Subject subject);
 
+  /** Returns the subject's own settings. */
   SubjectSettings settings(Subject subject);
+
+  /** Returns the retention policies. Never touches the disk. */
+  Retention retention();
+
+  /** Returns the subject's settings together with the limits of its retention policy. */
+  default SubjectSettings limits(Subject subject) {
+    return retention().limits(subject, settings(subject));
+  }
 
   /** Returns the subject's largest body, or 0 for none; empty if only the disk can tell. */
   OptionalInt maxBodyBytesInMemory(Subject subject);
@@ -135,7 +147,27 @@ public interface ShardReader extends GroupView {
   /** Returns whether anything has expired, or is unreadable after a purge or a limit. */
   boolean hasRemovable(long nowMillis);
 
-  /** Returns groups by name, after {@code afterName}. */
+  /** Returns the groups whose search for older work is not finished, by name. */
+  List<Group> searchingGroups();
+
+  /**
+   * Returns entries of one bucket of the index of pending work, in their order, from a place on.
+   * Entries that change during the call may be missing or out of date.
+   */
+  List<Pending> pending(Pending from, int limit);
+
+  /** Returns the generation of each worker that may hold leases of a group, by session. */
+  Map<Long, Long> workers(Group group);
+
+  /** Returns the first resent dead letter in a range of ids; null if there is none. */
+  @Nullable StoredMessage resent(Group group, Subject subject, long fromId, long toId);
+
+  /** Returns the last failures of unsettled messages, by subject and id, after the given ones. */
+  List<Failure> failures(Group group, String afterSubject, long afterId, int limit);
+
+  record Failure(Subject subject, long id, String reason) {}
+
+  /** Returns groups by name, after {@code afterName}. Never touches the disk. */
   List<Group> groups(String afterName, int limit);
 
   /** Returns why the last attempt of an unsettled message failed; empty if no reason is known. */

@@ -3,8 +3,10 @@ package org.raftbroker.storage;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.retention.Retention;
 
 /**
  * The state of a shard as the next entry finds it. Read on the shard's apply thread, between two
@@ -42,6 +44,17 @@ public interface ShardView extends GroupView {
 
   SubjectSettings settings(Subject subject);
 
+  Retention retention();
+
+  /** Returns the groups whose search for older work is not finished, by name. */
+  List<Group> searchingGroups();
+
+  /** Does what {@link ShardReader#subjects} does. */
+  List<ShardReader.KnownSubject> subjects(String prefix, String afterName, int limit);
+
+  /** Does what {@link ShardReader#firstIdAtOrAfter} does. */
+  long firstIdAtOrAfter(Subject subject, long timeMillis);
+
   /** Returns a subject's first reserved run that ends at or after an id; null if there is none. */
   Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
 
@@ -63,8 +76,15 @@ public interface ShardView extends GroupView {
   /** Returns up to which id messages may outlive the subject's maximum age; 0 if none do. */
   long agingId(Subject subject);
 
+  /**
+   * @param subject null if it was forgotten
+   */
   record ExpiringMessage(
-      Subject subject, long subjectNumber, long id, long expiresAtMillis, int frameBytes) {}
+      @Nullable Subject subject,
+      long subjectNumber,
+      long id,
+      long expiresAtMillis,
+      int frameBytes) {}
 
   /**
    * Idempotency keys of a subject with the same beginning, which the store keeps together.

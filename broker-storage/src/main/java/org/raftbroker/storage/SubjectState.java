@@ -17,9 +17,10 @@ public record SubjectState(
    * @param checksum running CRC-32C up to that message, see {@code MessageResponse.checksum}
    * @param reservedFrom first id of the reserved run that ends at the head; 0 if the head is a
    *     message
+   * @param millis the log time at which the last id was given, or a later one; 0 if none was
    */
-  public record Head(long id, long messageId, int checksum, long reservedFrom) {
-    static final Head NONE = new Head(0, 0, 0, 0);
+  public record Head(long id, long messageId, int checksum, long reservedFrom, long millis) {
+    static final Head NONE = new Head(0, 0, 0, 0, 0);
   }
 
   /** What the store holds, including what must still be removed; {@code bytes} are of frames. */
@@ -31,9 +32,14 @@ public record SubjectState(
     }
   }
 
-  /** Everything that was ever archived: every message up to {@code id}, or 0. */
-  public record Archived(long id, long messages, long bytes) {
-    static final Archived NOTHING = new Archived(0, 0, 0);
+  /**
+   * Everything that was ever archived: every message up to {@code id}, or 0.
+   *
+   * @param changedIndex the last log entry with a change that the catalog must store, other than
+   *     new ids; 0 if none
+   */
+  public record Archived(long id, long messages, long bytes, long changedIndex) {
+    static final Archived NOTHING = new Archived(0, 0, 0, 0);
   }
 
   /**
@@ -61,9 +67,9 @@ public record SubjectState(
         : new SubjectState(
             number,
             createdAtMillis,
-            new Head(idFloor, 0, 0, 0),
+            new Head(idFloor, 0, 0, 0, 0),
             stored,
-            new Archived(idFloor, 0, 0),
+            new Archived(idFloor, 0, 0, 0),
             new Kept(idFloor + 1, 0, idFloor, 0));
   }
 
@@ -73,13 +79,22 @@ public record SubjectState(
    * @param keptMessages how many of the ids from its first one on were given to messages
    */
   public static SubjectState adopted(
-      long number, Catalog.ArchivedSubject known, long reservedFrom, long keptMessages) {
+      long number,
+      Catalog.ArchivedSubject known,
+      long reservedFrom,
+      long keptMessages,
+      long nowMillis) {
     return new SubjectState(
         number,
         known.createdAtMillis(),
-        new Head(known.lastId(), known.archivedMessageId(), known.archivedChecksum(), reservedFrom),
+        new Head(
+            known.lastId(),
+            known.archivedMessageId(),
+            known.archivedChecksum(),
+            reservedFrom,
+            nowMillis),
         Stored.NOTHING,
-        new Archived(known.archivedId(), known.messages(), known.bytes()),
+        new Archived(known.archivedId(), known.messages(), known.bytes(), 0),
         new Kept(known.firstId(), keptMessages, 0, known.bytes()));
   }
 
@@ -95,12 +110,17 @@ public record SubjectState(
     return archived.id;
   }
 
+  /** Returns whether it has given out no id yet, although it may begin above a floor. */
+  public boolean isUnused() {
+    return head.millis == 0;
+  }
+
   public boolean isDeleted() {
     return createdAtMillis == 0;
   }
 
-  /** Returns whether the whole subject can be forgotten: deleted, and without ids to remember. */
-  public boolean isForgotten() {
+  /** Returns whether it is deleted, and without ids to remember. */
+  public boolean isBlank() {
     return isDeleted() && head.id == 0;
   }
 
@@ -119,22 +139,22 @@ public record SubjectState(
     return new SubjectState(number, 0, head, stored, archived, kept);
   }
 
-  public SubjectState withMessage(long id, int checksum, int frameBytes) {
+  public SubjectState withMessage(long id, int checksum, int frameBytes, long millis) {
     return new SubjectState(
         number,
         createdAtMillis,
-        new Head(id, id, checksum, 0),
+        new Head(id, id, checksum, 0, millis),
         stored.with(1, frameBytes),
         archived,
         new Kept(
             kept.firstId, kept.messages + 1, kept.removedId, kept.publishedBytes + frameBytes));
   }
 
-  public SubjectState withReserved(long from, long to) {
+  public SubjectState withReserved(long from, long to, long millis) {
     return new SubjectState(
         number,
         createdAtMillis,
-        new Head(to, head.messageId, head.checksum, from),
+        new Head(to, head.messageId, head.checksum, from, millis),
         stored,
         archived,
         kept);
@@ -164,12 +184,33 @@ public record SubjectState(
         new Archived(
             Math.max(archived.id, run.toId()),
             archived.messages + run.messages(),
-            archived.bytes + run.bytes()));
+            archived.bytes + run.bytes(),
+            archived.changedIndex));
   }
 
   /** Returns this state with a new archived id, unless that is lower. */
   public SubjectState withArchivedId(long id) {
-    return with(stored, new Archived(Math.max(archived.id, id), archived.messages, archived.bytes));
+    return with(
+        stored,
+        new Archived(
+            Math.max(archived.id, id), archived.messages, archived.bytes, archived.changedIndex));
+  }
+
+  /** Returns the state after a log entry has made a change that the catalog must store. */
+  public SubjectState changedAt(long logIndex) {
+    return with(stored, new Archived(archived.id, archived.messages, archived.bytes, logIndex));
+  }
+
+  /** Returns whether the archive and the catalog have nothing left to do for the subject. */
+  public boolean isArchivedBy(ArchiveState archive) {
+    return archived.id >= head.id
+        && archived.changedIndex <= Math.max(0, archive.archivedIndex())
+        && !isRemovalDue();
+  }
+
+  /** Returns the log time of its creation or of its last id, whichever is later. */
+  public long activeAtMillis() {
+    return Math.max(createdAtMillis, head.millis);
   }
 
   /** Returns the state with only the messages from an id on, of which there are so many. */

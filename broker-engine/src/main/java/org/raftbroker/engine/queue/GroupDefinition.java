@@ -67,13 +67,18 @@ public final class GroupDefinition {
         checked(before.toBuilder().mergeFrom(given.toBuilder().clearSubjects().build()));
     boolean hasOtherSubjects =
         given.getSubjectsCount() > 0 && !given.getSubjectsList().equals(before.getSubjectsList());
-    if (hasOtherSubjects
-        || after.getUnordered() != before.getUnordered()
-        || after.getFairnessDepth() != before.getFairnessDepth()) {
+    if (hasOtherSubjects || !isSameQueue(before, after)) {
       throw invalid(
           "subjects, unordered and fairness_depth cannot be changed; create another group");
     }
     return after;
+  }
+
+  /** Returns whether two groups agree in the settings that cannot be changed. */
+  static boolean isSameQueue(GroupSettings one, GroupSettings other) {
+    return one.getSubjectsList().equals(other.getSubjectsList())
+        && one.getUnordered() == other.getUnordered()
+        && one.getFairnessDepth() == other.getFairnessDepth();
   }
 
   private static GroupSettings checked(GroupSettings.Builder settings) {

@@ -13,15 +13,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
@@ -33,14 +37,17 @@ import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.proto.admin.HeldMessage;
+import org.raftbroker.proto.admin.Position;
+import org.raftbroker.proto.admin.Retry;
 import org.raftbroker.proto.admin.SubjectId;
-import org.raftbroker.proto.peer.DeadLettersQuery;
+import org.raftbroker.proto.admin.WorkerDescription;
 import org.raftbroker.proto.peer.GetGroupQuery;
-import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.ListGroupsQuery;
+import org.raftbroker.proto.peer.PageQuery;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -74,7 +81,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
         .thenApply(answer -> groupsIn(answer).findFirst());
   }
 
-  /** Creates a group with checked settings, unless it exists with the same. */
+  /** Creates a group with checked settings, unless one with the same subjects and order exists. */
   public CompletableFuture<Void> create(String name, GroupSettings settings, GroupStart start) {
     long id = newIdentity();
     Group created =
@@ -86,20 +93,18 @@ public record Groups(Leaders leaders, InstantSource clock) {
             id,
             clock.millis(),
             GroupDefinition.startMillis(start, clock.millis()),
-            0);
+            Progress.NONE);
     return change(
         name,
         MAX_ATTEMPTS,
         found -> {
-          // A program that starts again must not fail because an operator has paused its group.
+          // A program that starts again must not undo what an operator has changed, or fail on it.
           if (found.isPresent()
-              && !found.get().settings().toBuilder()
-                  .setPaused(settings.getPaused())
-                  .build()
-                  .equals(created.settings())) {
+              && !GroupDefinition.isSameQueue(
+                  GroupFormat.toApi(found.get().settings()), settings)) {
             throw new BrokerException(
                 Reason.GROUP_EXISTS,
-                "group \"%s\" exists with other settings; update it, or choose another name"
+                "group \"%s\" exists with other subjects, another order or another fairness depth; delete it, or choose another name"
                     .formatted(name));
           }
           return Optional.of(found.orElse(created));
@@ -265,9 +270,9 @@ public record Groups(Leaders leaders, InstantSource clock) {
     return answer.getGroupsList().stream().map(state -> Group.of(state.getGroup()));
   }
 
-  /** Describes a group; with {@code count}, after counting its backlog. */
-  public CompletableFuture<GroupDescription> describe(String name, boolean count) {
-    return askAll(() -> getRequest(name, count))
+  /** Describes a group; with {@code measure}, after finding its oldest message. */
+  public CompletableFuture<GroupDescription> describe(String name, boolean measure) {
+    return askAll(() -> getRequest(name, measure))
         .thenApply(
             answers ->
                 descriptions(answers).stream()
@@ -275,7 +280,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
                     .orElseThrow(() -> Refusals.groupNotFound(name)));
   }
 
-  /** Describes groups by name, with their last counts. */
+  /** Describes groups by name. */
   public CompletableFuture<List<GroupDescription>> list(String afterName, int limit) {
     return askAll(() -> listRequest(afterName, limit)).thenApply(Groups::descriptions);
   }
@@ -297,15 +302,18 @@ public record Groups(Leaders leaders, InstantSource clock) {
             .setSettings(GroupFormat.toApi(group.settings()))
             .setCreatedAtMillis(group.createdAtMillis());
     for (GroupState part : parts) {
-      GroupCount count = part.getCount();
-      if (count.getOldestAgeMillis() > sum.getOldestAgeMillis()) {
-        sum.setOldestAgeMillis(count.getOldestAgeMillis())
-            .setOldestSubject(count.getOldestSubject());
+      Progress progress = Group.of(part.getGroup()).progress();
+      if (part.getOldest().getAgeMillis() > sum.getOldestAgeMillis()) {
+        sum.setOldestAgeMillis(part.getOldest().getAgeMillis())
+            .setOldestSubject(part.getOldest().getSubject());
       }
-      sum.setBacklog(sum.getBacklog() + count.getBacklog())
-          .setStoppedSubjects(sum.getStoppedSubjects() + count.getStoppedSubjects())
+      sum.setBacklog(sum.getBacklog() + progress.backlog())
+          .setSettled(sum.getSettled() + progress.settled())
+          .setRemoved(sum.getRemoved() + progress.removed())
+          .setStoppedSubjects(sum.getStoppedSubjects() + progress.stoppedSubjects())
+          .setDeadLetters(sum.getDeadLetters() + progress.deadLetters())
+          .setSearching(sum.getSearching() || progress.isSearching())
           .setInFlight(sum.getInFlight() + part.getInFlight())
-          .setDeadLetters(sum.getDeadLetters() + part.getGroup().getDeadLetters())
           .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));
     }
     return sum.build();
@@ -348,22 +356,81 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Returns dead letters without their content, by the UTF-8 bytes of their subjects and by id. */
   public CompletableFuture<List<DeadLetter>> deadLetters(Group group, SubjectId after, int limit) {
-    return askAll(
-            () ->
-                about(group)
-                    .setDeadLetters(DeadLettersQuery.newBuilder().setAfter(after).setLimit(limit)))
+    return askAll(() -> about(group).setDeadLetters(page(after, limit)))
         .thenApply(
             answers ->
                 answers.stream()
                     .flatMap(answer -> answer.getDeadLettersList().stream())
                     .map(GroupFormat::toApi)
-                    .sorted(
-                        Comparator.comparing(
-                                DeadLetter::getSubjectBytes,
-                                ByteString.unsignedLexicographicalComparator())
-                            .thenComparingLong(DeadLetter::getId))
+                    .sorted(bySubjectAndId(DeadLetter::getSubjectBytes, DeadLetter::getId))
                     .limit(limit)
                     .toList());
+  }
+
+  /** Returns the messages that have failed, in the order of {@link #deadLetters}. */
+  public CompletableFuture<List<Retry>> retries(Group group, SubjectId after, int limit) {
+    return askAll(() -> about(group).setRetries(page(after, limit)))
+        .thenApply(
+            answers ->
+                answers.stream()
+                    .flatMap(answer -> answer.getRetriesList().stream())
+                    .sorted(bySubjectAndId(Retry::getSubjectBytes, Retry::getId))
+                    .limit(limit)
+                    .toList());
+  }
+
+  private static PageQuery.Builder page(SubjectId after, int limit) {
+    return PageQuery.newBuilder().setAfter(after).setLimit(limit);
+  }
+
+  private static <T> Comparator<T> bySubjectAndId(
+      Function<T, ByteString> subject, ToLongFunction<T> id) {
+    return Comparator.comparing(subject, ByteString.unsignedLexicographicalComparator())
+        .thenComparingLong(id);
+  }
+
+  /** Describes a group's workers by name, each with what it holds in all shards. */
+  public CompletableFuture<List<WorkerDescription>> workers(Group group, int limit) {
+    return askAll(() -> about(group).setWorkers(true))
+        .thenApply(
+            answers ->
+                answers.stream()
+                    .flatMap(answer -> answer.getWorkersMap().entrySet().stream())
+                    .collect(
+                        Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, Groups::joined))
+                    .values()
+                    .stream()
+                    .sorted(Comparator.comparing(WorkerDescription::getName))
+                    .limit(limit)
+                    .toList());
+  }
+
+  private static WorkerDescription joined(WorkerDescription one, WorkerDescription other) {
+    return one.toBuilder()
+        .setConnected(one.getConnected() || other.getConnected())
+        .setInFlight(one.getInFlight() + other.getInFlight())
+        .clearHeld()
+        .addAllHeld(
+            Stream.concat(one.getHeldList().stream(), other.getHeldList().stream())
+                .sorted(Comparator.comparingLong(HeldMessage::getHeldMillis).reversed())
+                .toList())
+        .build();
+  }
+
+  /** Returns how far each wanted group that has a subject has come in it, by group. */
+  public CompletableFuture<List<Position>> positions(Subject subject, Predicate<Group> wanted) {
+    return leaders
+        .ask(
+            leaders.shardOf(subject.name()), GroupRequest.newBuilder().setPositions(subject.name()))
+        .thenApply(
+            answer -> {
+              Set<String> names =
+                  groupsIn(answer).filter(wanted).map(Group::name).collect(Collectors.toSet());
+              return answer.getPositionsList().stream()
+                  .filter(position -> names.contains(position.getGroup()))
+                  .sorted(Comparator.comparing(Position::getGroup))
+                  .toList();
+            });
   }
 
   public CompletableFuture<Optional<DeadLetter>> deadLetter(Group group, Subject subject, long id) {
@@ -375,10 +442,10 @@ public record Groups(Leaders leaders, InstantSource clock) {
             answer -> answer.getDeadLettersList().stream().findFirst().map(GroupFormat::toApi));
   }
 
-  private static GroupRequest.Builder getRequest(String name, boolean count) {
+  private static GroupRequest.Builder getRequest(String name, boolean measure) {
     return GroupRequest.newBuilder()
         .setGroup(name)
-        .setGet(GetGroupQuery.newBuilder().setCount(count));
+        .setGet(GetGroupQuery.newBuilder().setMeasure(measure));
   }
 
   private static GroupRequest.Builder listRequest(String afterName, int limit) {

@@ -28,7 +28,7 @@ import org.raftbroker.time.Scheduler;
 public record Leaders(
     String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
   /** Longer than an election takes. */
-  static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration PATIENCE = Duration.ofSeconds(5);
 
   private static final Duration RETRY = Duration.ofMillis(50);
 
@@ -64,7 +64,7 @@ public record Leaders(
    * Asks the leader of a shard, and asks again during an election. So a request may take effect
    * twice. Fails with a {@link BrokerException}.
    */
-  CompletableFuture<GroupResponse> ask(int shard, GroupRequest.Builder request) {
+  public CompletableFuture<GroupResponse> ask(int shard, GroupRequest.Builder request) {
     CompletableFuture<GroupResponse> answer = new CompletableFuture<>();
     ask(request.setShard(shard).build(), scheduler.nanoTime() + PATIENCE.toNanos(), answer);
     return answer;

@@ -2,6 +2,7 @@ package org.raftbroker.engine.queue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -56,12 +57,14 @@ public final class Relay {
   final Scheduler loop;
   final Worker worker;
   final long groupId;
+  final boolean isDurable;
 
   private final Client client;
   private final List<ShardLink> links;
   private Scheduler.@Nullable Timer timer;
   private int ticks;
   private int nextLender;
+  private int stuckHandlers;
   private boolean sentStatus;
   private boolean draining;
   private boolean leaving;
@@ -71,8 +74,16 @@ public final class Relay {
    * Starts nothing yet.
    *
    * @param worker valid, with a name, a session and its concurrency
+   * @param isDurable whether its leases outlive the call, as those of {@code Receive} do
    */
-  public Relay(Leaders leaders, Scheduler loop, Worker worker, long groupId, Client client) {
+  public Relay(
+      Leaders leaders,
+      Scheduler loop,
+      Worker worker,
+      long groupId,
+      boolean isDurable,
+      Client client) {
+    this.isDurable = isDurable;
     this.leaders = leaders;
     this.loop = loop;
     this.worker = worker.toBuilder().clearHeld().build();
@@ -107,7 +118,7 @@ public final class Relay {
   public void drain() {
     if (!draining) {
       draining = true;
-      links.forEach(link -> link.send(shutdownRequest()));
+      links.forEach(link -> link.send(state()));
     }
   }
 
@@ -115,12 +126,23 @@ public final class Relay {
   public void leave() {
     draining = true;
     leaving = true;
-    links.forEach(link -> link.send(shutdownRequest()));
+    links.forEach(link -> link.send(state()));
+  }
+
+  /** Records how many of the worker's handlers cannot take a batch. */
+  public void setStuckHandlers(int count) {
+    stuckHandlers = count;
+    links.forEach(link -> link.send(state()));
+    lend(null);
   }
 
   /** Returns what each new link must repeat. */
-  DispatchRequest shutdownRequest() {
-    return DispatchRequest.newBuilder().setDrain(draining).setLeave(leaving).build();
+  DispatchRequest state() {
+    return DispatchRequest.newBuilder()
+        .setDrain(draining)
+        .setLeave(leaving)
+        .setStuckHandlers(stuckHandlers)
+        .build();
   }
 
   /** Continues, because the worker's connection has accepted what was sent. */
@@ -128,7 +150,7 @@ public final class Relay {
     links.forEach(ShardLink::confirmRead);
   }
 
-  /** Ends the links. The worker keeps its leases. */
+  /** Ends the links. The worker keeps its leases if it returns in time. */
   public void close() {
     closed = true;
     if (timer != null) {
@@ -148,13 +170,18 @@ public final class Relay {
     }
   }
 
-  /** Passes on a leader's frame, after its link has recorded it. */
-  void received(ShardLink link, DispatchResponse frame, List<Result> results) {
+  /**
+   * Passes on a leader's frame, after its link has recorded it.
+   *
+   * @param isBack whether the worker may be waiting for a new time for its leases
+   */
+  void received(ShardLink link, DispatchResponse frame, List<Result> results, boolean isBack) {
     if (!sentStatus
+        || isBack
         || frame.getBatchesCount() > 0
         || frame.getLostCount() > 0
         || !results.isEmpty()) {
-      ConsumeResponse.Builder rest = ConsumeResponse.newBuilder().addAllLost(frame.getLostList());
+      ConsumeResponse.Builder rest = response().addAllLost(frame.getLostList());
       client.send(
           frame.getBatchesList(),
           results,
@@ -179,11 +206,12 @@ public final class Relay {
    * @param asking gets an answer even if no slot is free, so that it asks another worker
    */
   void lend(@Nullable ShardLink asking) {
+    boolean isIsolated = isolate();
     if (links.size() == 1) {
       return;
     }
     int free =
-        draining ? 0 : worker.getConcurrency() - links.stream().mapToInt(ShardLink::slots).sum();
+        draining || isIsolated ? 0 : handlers() - links.stream().mapToInt(ShardLink::slots).sum();
     int first = nextLender;
     for (int i = 0; i < links.size(); i++) {
       ShardLink link = links.get((first + i) % links.size());
@@ -197,18 +225,65 @@ public final class Relay {
     }
   }
 
+  private int handlers() {
+    return worker.getConcurrency() - stuckHandlers;
+  }
+
+  /**
+   * Confirms the isolation that a leader asks for, once the other shards have nothing at the
+   * worker. Returns whether any leader asks.
+   */
+  private boolean isolate() {
+    ShardLink asking = null;
+    for (ShardLink link : links) {
+      if (link.isIsolated()) {
+        return true;
+      }
+      asking = asking == null && link.asksForIsolation() ? link : asking;
+    }
+    ShardLink first = asking;
+    if (first != null && links.stream().allMatch(link -> link == first || link.isUnused())) {
+      first.confirmIsolation();
+    }
+    return first != null;
+  }
+
   private void tick() {
     links.forEach(ShardLink::check);
-    if (links.stream().allMatch(ShardLink::isCutOff)) {
+    // In time for the worker to state its leases at another node, before they become unsafe.
+    if (links.stream().allMatch(ShardLink::isCutOff)
+        || (!isDurable && links.stream().anyMatch(ShardLink::endangersLeases))) {
       end(Refusals.noLeader(0, "this node reaches none; continue at another node"));
-    } else if (sentStatus && ++ticks % TICKS_PER_STATUS == 0 && client.isReady()) {
-      client.send(List.of(), List.of(), ConsumeResponse.newBuilder().setStatus(status()).build());
+      return;
+    }
+    // No node of the worker has reached these shards for long, but the others must continue.
+    List<Long> lost =
+        links.stream()
+            .filter(link -> !isDurable && link.isCutOff())
+            .flatMap(link -> link.loseAll().stream())
+            .toList();
+    if (!lost.isEmpty() || (sentStatus && ++ticks % TICKS_PER_STATUS == 0 && client.isReady())) {
+      client.send(List.of(), List.of(), response().addAllLost(lost).setStatus(status()).build());
     }
   }
 
+  /** Begins a frame with the time for which the worker may rely on its leases. */
+  private ConsumeResponse.Builder response() {
+    long heldNanos = Long.MAX_VALUE;
+    for (ShardLink link : links) {
+      if (link.hasLeases() && !link.isConfirmed()) {
+        return ConsumeResponse.newBuilder();
+      }
+      heldNanos = link.hasLeases() ? Math.min(heldNanos, link.heldNanos()) : heldNanos;
+    }
+    return isDurable || heldNanos == Long.MAX_VALUE
+        ? ConsumeResponse.newBuilder()
+        : ConsumeResponse.newBuilder()
+            .setHeldMillis(Math.max(1, TimeUnit.NANOSECONDS.toMillis(heldNanos)));
+  }
+
   private GroupStatus status() {
-    boolean busy =
-        draining || links.stream().mapToInt(ShardLink::batches).sum() >= worker.getConcurrency();
+    boolean busy = draining || links.stream().mapToInt(ShardLink::batches).sum() >= handlers();
     GroupStatus.Builder sum =
         GroupStatus.newBuilder()
             .setIdleBecause(busy ? GroupStatus.Idle.WORKER_BUSY : GroupStatus.Idle.NOTHING_NEW);

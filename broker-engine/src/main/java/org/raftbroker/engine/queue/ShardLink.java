@@ -28,7 +28,12 @@ import org.raftbroker.proto.peer.SettleStatus;
  * the relay's event loop.
  */
 final class ShardLink {
-  /** A leader sends a status each second. */
+  private static final long PING_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** What a worker needs to continue at another node, while it may still rely on its leases. */
+  private static final long MOVE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+  /** A leader answers each ping. */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   /** With the longest subjects and reasons, they still fit into a frame. */
@@ -60,11 +65,19 @@ final class ShardLink {
   private int lent;
   private boolean hasWork;
   private boolean hasLeft;
+  private long pingedNanos;
+  // Until when the worker may rely on its leases, once a leader has confirmed that.
+  private long heldUntilNanos;
+  private boolean isConfirmed;
+  // The isolation that the leader asks for, or 0, and the last one that was confirmed to it.
+  private int isolation;
+  private int confirmedIsolation;
 
   ShardLink(Relay relay, int shard) {
     this.relay = relay;
     this.shard = shard;
     this.heardNanos = relay.loop.nanoTime();
+    this.heldUntilNanos = heardNanos + Link.HELD_NANOS;
   }
 
   void hold(Lease lease) {
@@ -91,11 +104,18 @@ final class ShardLink {
                 .setWorker(worker)
                 .setAttempt(attempt)
                 .setBorrows(relay.leaders.count() > 1)
+                .setDurable(relay.isDurable)
                 .build(),
             frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));
+    ping();
     repeatExtensions();
     sendInFrames(List.copyOf(unanswered));
-    send(relay.shutdownRequest());
+    send(relay.state());
+  }
+
+  private void ping() {
+    pingedNanos = relay.loop.nanoTime();
+    send(DispatchRequest.newBuilder().setPingNanos(pingedNanos).build());
   }
 
   /** Asks for the rest of each extension again, because only the leader's memory had it. */
@@ -120,6 +140,8 @@ final class ShardLink {
     unconfirmedBytes = 0;
     lent = 0;
     hasWork = false;
+    isolation = 0;
+    confirmedIsolation = 0;
   }
 
   /** Leaves a leader that is replaced or silent, and connects to the current one. */
@@ -132,6 +154,11 @@ final class ShardLink {
       giveUp();
     }
     connect();
+    // More often while the leader is new, or no majority confirms it.
+    boolean isDoubtful = !isConfirmed || heldNanos() < Link.HELD_NANOS - 3 * PING_NANOS;
+    if (nowNanos - pingedNanos >= (isDoubtful ? 1 : PING_NANOS)) {
+      ping();
+    }
   }
 
   private void giveUp() {
@@ -149,6 +176,8 @@ final class ShardLink {
       return;
     }
     heardNanos = relay.loop.nanoTime();
+    boolean isBack = frame.hasHeldUntilNanos() && confirm(frame.getHeldUntilNanos());
+    isolation = frame.hasIsolation() ? frame.getIsolation() : isolation;
     for (DispatchedBatch batch : frame.getBatchesList()) {
       batch.getMessagesList().forEach(message -> hold(message.getLease()));
       unconfirmedBytes += batch.getSerializedSize();
@@ -167,12 +196,78 @@ final class ShardLink {
       if (answered.getAction() != Settlement.Action.EXTEND) {
         results.add(new Relay.Result(answered.getLease(), result));
         extensions.remove(answered.getLease().getToken());
-      } else if (result == SettleStatus.SETTLED) {
+      } else if (result == SettleStatus.SETTLED && answered.getLeaseMillis() > 0) {
         extensions.put(answered.getLease().getToken(), new Extension(answered, heardNanos));
       }
     }
     extensions.keySet().retainAll(leasesByToken.keySet());
-    relay.received(this, frame, results);
+    relay.received(this, frame, results, isBack && hasLeases());
+  }
+
+  /** Records a leader's time for the leases. Returns whether it is the first in a while. */
+  private boolean confirm(long untilNanos) {
+    boolean isLater =
+        isConfirmed ? untilNanos - heldUntilNanos > 0 : untilNanos - heardNanos > MOVE_NANOS;
+    boolean isBack = isLater && (!isConfirmed || heldNanos() < 2 * MOVE_NANOS - PING_NANOS);
+    if (isLater) {
+      heldUntilNanos = untilNanos;
+      isConfirmed = true;
+    }
+    return isBack;
+  }
+
+  boolean isConfirmed() {
+    return isConfirmed;
+  }
+
+  /** Returns for how long the worker may still rely on its leases. */
+  long heldNanos() {
+    return heldUntilNanos - relay.loop.nanoTime();
+  }
+
+  boolean hasLeases() {
+    for (List<Lease> leases : leasesByToken.values()) {
+      if (!leases.isEmpty()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Returns whether the worker has leases whose leader this node has reached, but no longer does.
+   */
+  boolean endangersLeases() {
+    return isConfirmed && isCutOff() && hasLeases();
+  }
+
+  /** Gives up the worker's batches, and returns their tokens. */
+  List<Long> loseAll() {
+    List<Long> tokens =
+        leasesByToken.entrySet().stream()
+            .filter(held -> !held.getValue().isEmpty())
+            .map(Map.Entry::getKey)
+            .toList();
+    tokens.forEach(token -> leasesByToken.put(token, List.of()));
+    return tokens;
+  }
+
+  boolean asksForIsolation() {
+    return isolation != 0;
+  }
+
+  boolean isIsolated() {
+    return isolation != 0 && isolation == confirmedIsolation;
+  }
+
+  void confirmIsolation() {
+    confirmedIsolation = isolation;
+    send(DispatchRequest.newBuilder().setIsolated(isolation).build());
+  }
+
+  /** Returns whether the worker has nothing of this shard, and can get nothing. */
+  boolean isUnused() {
+    return lent == 0 && !hasLeases();
   }
 
   private void refused(BrokerException refusal) {
@@ -247,9 +342,9 @@ final class ShardLink {
     return hasLeft;
   }
 
-  /** Returns whether no leader has answered for longer than an election takes. */
+  /** Returns whether no majority has confirmed its leader for longer than an election takes. */
   boolean isCutOff() {
-    return relay.loop.nanoTime() - heardNanos > Leaders.PATIENCE.toNanos();
+    return !hasLeft && heldNanos() < MOVE_NANOS;
   }
 
   GroupStatus status() {

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
@@ -21,6 +22,7 @@ import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
@@ -29,12 +31,16 @@ import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
@@ -44,6 +50,8 @@ import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.RetentionPlan;
+import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.ShardView.ExpiringMessage;
@@ -90,6 +98,12 @@ public final class Applier {
   private final Set<Subject> removals = new LinkedHashSet<>();
   private final List<RemovedRange> removed = new ArrayList<>();
   private final Map<Subject, Long> aging = new LinkedHashMap<>();
+  private final Set<Subject> retained = new LinkedHashSet<>();
+  private final Set<Subject> forgotten = new LinkedHashSet<>();
+  private Retention retention;
+
+  private final GroupEdits groupEdits;
+  private final PendingWork work;
   private final GroupRules groups;
   private long lastSubjectNumber;
   private @Nullable VersionedMap clusterMap;
@@ -102,7 +116,10 @@ public final class Applier {
     this.lastSubjectNumber = view.lastSubjectNumber();
     this.backlog = new Backlog(view, entry.logIndex());
     this.limits = new SubjectLimits(view, this::newRuns);
-    this.groups = new GroupRules(view, nowMillis, this::append);
+    this.retention = view.retention();
+    this.groupEdits = new GroupEdits(view);
+    this.work = new PendingWork(view, groupEdits, nowMillis);
+    this.groups = new GroupRules(groupEdits, work, new SubjectsOfGroups(), nowMillis);
   }
 
   public static Applied apply(ShardView view, Entry entry) {
@@ -114,6 +131,8 @@ public final class Applier {
     for (Submission submission : entry.submissions()) {
       outcomes.add(applyOnce(submission));
     }
+    // Last, so that no command meets a subject that is half forgotten.
+    retained.forEach(this::retain);
     Changes changes =
         new Changes(
             entry.term(),
@@ -130,16 +149,29 @@ public final class Applier {
             backlog.state(),
             backlog.added(),
             backlog.archived,
-            new Changes.Retention(newSettings, limits.marks, removals(), removed, aging),
+            new Changes.Kept(
+                newSettings,
+                limits.marks,
+                removals(),
+                removed,
+                aging,
+                forgotten,
+                retention.equals(view.retention()) ? null : retention),
             clusterMap,
-            groups.changes());
+            groupEdits.changes(work.wakeups(this::known, forgotten)));
     return new Applied(changes, outcomes);
   }
 
   private Map<Subject, Boolean> removals() {
     removals.addAll(limits.moved);
     Map<Subject, Boolean> due = new LinkedHashMap<>();
-    removals.forEach(subject -> due.put(subject, subject(subject).isRemovalDue()));
+    for (Subject subject : removals) {
+      SubjectState before = view.subject(subject);
+      boolean isDue = subject(subject).isRemovalDue();
+      if (isDue != (before != null && before.isRemovalDue())) {
+        due.put(subject, isDue);
+      }
+    }
     return due;
   }
 
@@ -190,6 +222,17 @@ public final class Applier {
     if (command instanceof ReplaceGroup replace) {
       return answer(groups.replace(replace) ? 1 : 0);
     }
+    if (command instanceof RegisterWorker register) {
+      groups.register(register);
+      return Outcome.NO_IDS;
+    }
+    if (command instanceof ApplyRetention apply) {
+      retained.addAll(apply.subjects());
+      return Outcome.NO_IDS;
+    }
+    if (command instanceof ReplaceRetention replace) {
+      return replace(replace);
+    }
     if (command instanceof ReserveIds reserve) {
       return reserve(reserve);
     }
@@ -236,6 +279,14 @@ public final class Applier {
     return answer(version + 1);
   }
 
+  private Outcome replace(ReplaceRetention replace) {
+    if (replace.version() <= retention.version()) {
+      return NOT_DONE;
+    }
+    retention = new Retention(replace.version(), replace.policies(), nowMillis, retention.floors());
+    return answer(1);
+  }
+
   private Outcome append(AppendBatch batch) {
     long[] ids = new long[batch.messages().size()];
     List<Integer> reused = new ArrayList<>(0);
@@ -274,13 +325,13 @@ public final class Applier {
     if (message.expectedLastId() != NewMessage.ANY_HEAD) {
       SubjectState known = known(subject);
       long head = known == null ? 0 : known.lastId();
-      boolean isFirst = message.expectedLastId() == 0 && head == backlog.state().idFloor();
+      boolean isFirst = message.expectedLastId() == 0 && known != null && known.isUnused();
       if (head != message.expectedLastId() && !isFirst) {
         return Outcome.unexpected(head);
       }
     }
     SubjectState state = subject(subject).createdAt(nowMillis);
-    SubjectSettings settings = settings(subject);
+    SubjectSettings settings = retention.limits(subject, settings(subject));
     long id = Math.incrementExact(state.lastId());
     int checksum = MessageFrame.checksum(state.head().checksum(), id, message.body());
     int expirationSeconds = settings.expirationSeconds(message.expirationSeconds());
@@ -289,33 +340,45 @@ public final class Applier {
     byte[] frame =
         MessageFrame.encode(message, id, nowMillis, expiresAt, state.head().messageId(), checksum);
     messages.add(new StoredMessage(subject, id, expiresAt, frame));
-    subjects.put(
+    SubjectState appended = state.withMessage(id, checksum, frame.length, nowMillis);
+    long dueMillis = nowMillis + message.deliverAfterMillis();
+    work.published(
+        subject, state, appended, expiresAt == 0 ? dueMillis : Math.min(dueMillis, expiresAt));
+    keep(
         subject,
-        limits.obeyed(
-            subject,
-            settings,
-            state.withMessage(id, checksum, frame.length),
-            state.kept().publishedBytes()));
+        appended,
+        limits.obeyed(subject, settings, appended, state.kept().publishedBytes()));
     backlog.addMessage(subject, state, id, frame.length);
     return id;
   }
 
+  /** Stores a state from which a purge or a limit may have removed messages. */
+  private void keep(Subject subject, SubjectState before, SubjectState after) {
+    subjects.put(subject, after);
+    if (after.firstId() > before.firstId()) {
+      work.removed(subject, before, after);
+    }
+  }
+
   private Outcome reserve(ReserveIds reserve) {
     // Nodes check this, too. But a hundred reservations in progress exceed what a recovery skips.
-    if (backlog.state().hasTooManyIds()) {
-      return NOT_DONE;
-    }
-    Subject subject = reserve.subject();
+    return backlog.state().hasTooManyIds()
+        ? NOT_DONE
+        : answer(reserve(reserve.subject(), reserve.count()));
+  }
+
+  /** Returns the last reserved id. */
+  private long reserve(Subject subject, int count) {
     SubjectState state = subject(subject).createdAt(nowMillis);
     // A run that touches the previous one is merged with it, so that a subject that only reserves
     // ids stays one row.
     long reservedFrom = state.head().reservedFrom();
     long from = reservedFrom == 0 ? state.lastId() + 1 : reservedFrom;
-    long to = Math.addExact(state.lastId(), reserve.count());
+    long to = Math.addExact(state.lastId(), count);
     add(new ReservedRange(subject, from, to));
-    subjects.put(subject, state.withReserved(from, to));
+    subjects.put(subject, state.withReserved(from, to, nowMillis));
     backlog.addReserved(subject, state, to);
-    return answer(to);
+    return to;
   }
 
   private Outcome expire(Expire expire) {
@@ -325,15 +388,21 @@ public final class Applier {
     expired = true;
     expiredMessages = view.expiredMessages(nowMillis, expire.maxRows());
     for (ExpiringMessage message : expiredMessages) {
-      SubjectState state = subject(message.subject());
       // Messages that a purge or a limit removed still have their row in the expiry index.
-      if (message.id() > state.kept().removedId()) {
-        subjects.put(message.subject(), state.without(1, message.frameBytes()));
+      Subject subject = message.subject();
+      if (subject != null && message.id() > subject(subject).kept().removedId()) {
+        subjects.put(subject, subject(subject).without(1, message.frameBytes()));
       }
     }
     expiredKeys = view.expiredKeys(nowMillis, expire.maxRows());
     if (!backlog.isOpen()) {
       removeUnreadable(expire.maxRows());
+    }
+    for (Group searching : view.searchingGroups()) {
+      Group group = groupEdits.group(searching.name());
+      if (group != null) {
+        work.search(group, Map.of());
+      }
     }
     return Outcome.NO_IDS;
   }
@@ -381,15 +450,14 @@ public final class Applier {
     } else if (before.maxAgeSeconds() == 0 || maxAge < before.maxAgeSeconds()) {
       aging.put(subject, state.lastId());
     }
-    subjects.put(subject, limits.obeyed(subject, after, state));
+    keep(subject, state, limits.obeyed(subject, retention.limits(subject, after), state));
     return set(subject, after);
   }
 
   private Outcome set(Subject subject, SubjectSettings after) {
     newSettings.put(subject, after);
     SubjectState state = subject(subject);
-    subjects.put(subject, state);
-    backlog.addSubject(subject, state);
+    subjects.put(subject, backlog.addSubject(subject, state));
     return answer(state.lastId() + 1);
   }
 
@@ -400,12 +468,67 @@ public final class Applier {
       return NOT_DONE;
     }
     SubjectState purged = limits.purged(subject, state, purge.upToId());
-    subjects.put(subject, purged);
-    if (agingId(subject) < purged.firstId()) {
+    keep(subject, state, backlog.addSubject(subject, purged));
+    endAging(subject, purged);
+    return answer(purged.firstId());
+  }
+
+  private void endAging(Subject subject, SubjectState state) {
+    long agingId = agingId(subject);
+    boolean hasMaxAge = retention.limits(subject, settings(subject)).maxAgeSeconds() > 0;
+    if (agingId != 0 && (agingId < state.firstId() || !hasMaxAge)) {
       aging.put(subject, 0L);
     }
-    backlog.addSubject(subject, purged);
-    return answer(purged.firstId());
+  }
+
+  /** Applies a subject's retention policy. */
+  private void retain(Subject subject) {
+    SubjectState state = known(subject);
+    RetentionPolicy policy = retention.policy(subject);
+    if (state == null || policy == null) {
+      return;
+    }
+    // The store must have all rows that this entry deletes at once.
+    boolean isStored = !subjects.containsKey(subject);
+    SubjectSettings own = settings(subject);
+    RetentionPlan plan =
+        RetentionPlan.of(
+            new KnownSubject(subject, state, own), policy, groupEdits, backlog.state(), nowMillis);
+    SubjectState after =
+        limits.obeyed(
+            subject, own.orElse(policy.limits()), limits.purged(subject, state, plan.upToId()));
+    if (after.firstId() > state.firstId()) {
+      keep(subject, state, backlog.addSubject(subject, after));
+    }
+    if (isStored && !backlog.isOpen() && after.firstId() > after.lastId() && after.isRemovalDue()) {
+      removeAll(subject, after);
+    }
+    if (isStored && plan.forgets()) {
+      subjects.put(subject, subject(subject));
+      forgotten.add(subject);
+      retention = retention.withFloor(policy.subjects(), state.lastId());
+      work.forgotten(subject);
+      endAging(subject, after);
+    } else if (RetentionPlan.mayOutliveMaxAge(after, policy, retention) && agingId(subject) == 0) {
+      subjects.put(subject, subject(subject));
+      aging.put(subject, after.lastId());
+    }
+  }
+
+  /** Removes all messages of a subject from the store. Its state has their sums. */
+  private void removeAll(Subject subject, SubjectState state) {
+    SubjectState.Stored stored = state.stored();
+    removed.add(
+        new RemovedRange(
+            subject,
+            state.number(),
+            state.kept().removedId() + 1,
+            state.lastId(),
+            stored.messages(),
+            stored.bytes()));
+    subjects.put(
+        subject, state.without(stored.messages(), stored.bytes()).removedUpTo(state.lastId()));
+    removals.add(subject);
   }
 
   private Outcome delete(DeleteSubject delete) {
@@ -414,7 +537,7 @@ public final class Applier {
     if (state == null || state.isDeleted()) {
       return NOT_DONE;
     }
-    subjects.put(subject, limits.purged(subject, state, Long.MAX_VALUE).deleted());
+    keep(subject, state, limits.purged(subject, state, Long.MAX_VALUE).deleted());
     aging.put(subject, 0L);
     return set(subject, SubjectSettings.DEFAULT);
   }
@@ -478,7 +601,8 @@ public final class Applier {
       reservedFrom = run.toId() == known.lastId() ? run.fromId() : reservedFrom;
       messages -= Math.max(0, run.toId() - Math.max(run.fromId(), known.firstId()) + 1);
     }
-    subjects.put(subject, SubjectState.adopted(before.number(), known, reservedFrom, messages));
+    subjects.put(
+        subject, SubjectState.adopted(before.number(), known, reservedFrom, messages, nowMillis));
     if (!adopted.continued()) {
       newSettings.put(subject, known.settings());
       limits.mark(subject, known.lastId(), known.bytes());
@@ -510,9 +634,12 @@ public final class Applier {
 
   private SubjectState subject(Subject subject) {
     SubjectState state = known(subject);
-    return state == null
-        ? SubjectState.first(++lastSubjectNumber, nowMillis).above(backlog.state().idFloor())
-        : state;
+    return state == null ? newSubject(subject, ++lastSubjectNumber) : state;
+  }
+
+  private SubjectState newSubject(Subject subject, long number) {
+    return SubjectState.first(number, nowMillis)
+        .above(Math.max(backlog.state().idFloor(), retention.floor(subject)));
   }
 
   private @Nullable SubjectState known(Subject subject) {
@@ -523,6 +650,24 @@ public final class Applier {
   private @Nullable KeyState key(KeyName name) {
     NewKey added = keys.get(name);
     return added == null ? view.key(name.subject(), name.key(), nowMillis) : added.state();
+  }
+
+  private final class SubjectsOfGroups implements GroupRules.Subjects {
+    @Override
+    public SubjectState state(Subject subject) {
+      SubjectState state = known(subject);
+      return state == null ? newSubject(subject, 0) : state;
+    }
+
+    @Override
+    public long reserveId(Subject subject) {
+      return reserve(subject, 1);
+    }
+
+    @Override
+    public Map<Subject, SubjectState> changed() {
+      return subjects;
+    }
   }
 
   private record KeyName(Subject subject, String key) {}

@@ -49,11 +49,16 @@ final class Backlog {
     }
   }
 
-  /** Adds a subject without messages, so that the catalog stores its changed state. */
-  void addSubject(Subject subject, SubjectState after) {
-    if (isOpen()) {
-      add(new BacklogRange(logIndex, subject, after.number(), 0, -1, 0, 0));
+  /**
+   * Adds a subject without messages, so that the catalog stores its changed state. Returns the
+   * state, which now records that.
+   */
+  SubjectState addSubject(Subject subject, SubjectState after) {
+    if (!isOpen()) {
+      return after;
     }
+    add(new BacklogRange(logIndex, subject, after.number(), 0, -1, 0, 0));
+    return after.changedAt(logIndex);
   }
 
   private void add(BacklogRange run) {

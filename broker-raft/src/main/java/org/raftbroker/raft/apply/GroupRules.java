@@ -1,144 +1,216 @@
 package org.raftbroker.raft.apply;
 
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.List;
+import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
+import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
+import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.CursorKey;
-import org.raftbroker.storage.GroupChanges.DeadLetterKey;
-import org.raftbroker.storage.GroupChanges.ReasonKey;
-import org.raftbroker.storage.GroupView;
+import org.raftbroker.storage.GroupChanges.Resent;
+import org.raftbroker.storage.GroupChanges.WorkerKey;
+import org.raftbroker.storage.SubjectState;
 
-/**
- * Decides what one entry changes in groups. It reads the view through the changes that the entry
- * has already made.
- */
-final class GroupRules {
-  private final GroupView view;
-  private final long nowMillis;
-  private final ToLongFunction<NewMessage> publish;
+/** Decides what the commands of groups change, for one entry. */
+record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long nowMillis) {
+  /** The header of a resent dead letter that has its first id. */
+  private static final String RESENT_FROM = "raftbroker-resent-from";
 
-  private final Map<String, Optional<Group>> groups = new LinkedHashMap<>();
-  private final Map<CursorKey, Cursor> cursors = new LinkedHashMap<>();
-  private final Map<ReasonKey, Optional<String>> reasons = new LinkedHashMap<>();
-  private final Map<DeadLetterKey, Optional<LogDeadLetter>> deadLetters = new LinkedHashMap<>();
-  private final List<Long> endedEpochs = new ArrayList<>();
-  private final List<Long> endedGroups = new ArrayList<>();
+  /** The subjects, with the changes that the entry has made. */
+  interface Subjects {
+    /** Returns a subject's state, or that of a new one. Changes nothing. */
+    SubjectState state(Subject subject);
 
-  /**
-   * @param publish appends a message in the same entry, and returns its id
-   */
-  GroupRules(GroupView view, long nowMillis, ToLongFunction<NewMessage> publish) {
-    this.view = view;
-    this.nowMillis = nowMillis;
-    this.publish = publish;
-  }
+    /** Reserves a subject's next id, and returns it. */
+    long reserveId(Subject subject);
 
-  GroupChanges changes() {
-    return new GroupChanges(groups, cursors, reasons, deadLetters, endedEpochs, endedGroups);
+    Map<Subject, SubjectState> changed();
   }
 
   boolean replace(ReplaceGroup replace) {
-    Group before = group(replace.name());
+    Group before = edits.group(replace.name());
     Group after = replace.group();
     if (Group.revisionOf(before) != replace.basedOnRevision()) {
       return Group.revisionOf(before) == Group.revisionOf(after); // a repeat succeeds
     }
-    // A clock that is ahead of this log's must not make the group miss new messages.
-    long startMillis = after == null ? 0 : Math.min(after.startMillis(), nowMillis);
-    long letters = 0;
+    if (before != null && after != null && after.epoch() == before.epoch()) {
+      edits.replace(
+          after.name(), after.inShard(before.startMillis(), edits.counts(before).progress()));
+      return true;
+    }
+    Progress kept = Progress.NONE;
     if (before != null) {
-      if (after != null && after.epoch() == before.epoch()) {
-        startMillis = before.startMillis();
-      } else {
-        endedEpochs.add(before.epoch());
-      }
+      edits.endedEpochs.add(before.epoch());
       if (after != null && after.id() == before.id()) {
-        letters = before.deadLetters();
+        kept = edits.counts(before).progress();
       } else {
-        endedGroups.add(before.id());
+        edits.endedGroups.add(before.id());
       }
     }
-    groups.put(
-        replace.name(),
-        Optional.ofNullable(after == null ? null : after.inShard(startMillis, letters)));
+    if (after == null) {
+      edits.replace(replace.name(), null);
+      return true;
+    }
+    // A clock that is ahead of this log's must not make the group miss new messages.
+    Group begun =
+        after.inShard(
+            Math.min(after.startMillis(), nowMillis),
+            new Progress(0, kept.settled(), kept.removed(), 0, kept.deadLetters(), ""));
+    edits.replace(begun.name(), begun);
+    work.search(begun, subjects.changed());
     return true;
+  }
+
+  void register(RegisterWorker register) {
+    if (group(register.name(), register.epoch()) != null) {
+      edits.workers.put(
+          new WorkerKey(register.epoch(), register.session()),
+          Optional.of(register.generation()).filter(given -> given != RegisterWorker.LEFT));
+    }
   }
 
   long[] advance(AdvanceGroup advance) {
     long[] results = new long[advance.steps().size()];
-    Group group = group(advance.name());
-    if (group != null && group.epoch() == advance.epoch()) {
-      for (int i = 0; i < results.length; i++) {
-        results[i] = apply(group, advance.steps().get(i)).encode();
-      }
+    Group group = group(advance.name(), advance.epoch());
+    for (int i = 0; group != null && i < results.length; i++) {
+      results[i] = apply(group, advance.steps().get(i)).encode();
     }
     return results;
   }
 
+  private @Nullable Group group(String name, long epoch) {
+    Group group = edits.group(name);
+    return group != null && group.epoch() == epoch ? group : null;
+  }
+
   private StepResult apply(Group group, Step step) {
-    Cursor cursor =
-        cursors.computeIfAbsent(
-            new CursorKey(group.epoch(), step.subject()), key -> view.cursor(group, key.subject()));
+    Subject subject = step.subject();
+    Cursor cursor = edits.cursor(group, subject);
+    SubjectState state = subjects.state(subject);
+    if (step.kind() == Step.Kind.SCHEDULE) {
+      return schedule(group, step, cursor, state);
+    }
+    boolean isIndexed = cursor.isStarted() || edits.pending(group, subject) != null;
+    long backlog = isIndexed ? PendingWork.backlog(cursor, state) : 0;
+    boolean wasStopped = cursor.isStopped();
+    Cursor.Open open = cursor.unsettled(step.id());
+    if (!isIndexed && step.kind() == Step.Kind.RESEND) {
+      work.start(group, subject, cursor, state);
+    }
+    StepResult result = change(group, step, cursor, state);
+    if (!result.isApplied() || cursor.isEmpty()) {
+      return result;
+    }
+    edits.put(group, subject, cursor);
+    long left =
+        PendingWork.backlog(
+            cursor, step.kind() == Step.Kind.RESEND ? subjects.state(subject) : state);
+    GroupEdits.Counts counts = edits.counts(group);
+    counts.backlog += left - backlog;
+    counts.stoppedSubjects += (cursor.isStopped() ? 1 : 0) - (wasStopped ? 1 : 0);
+    if (left == 0) {
+      edits.unschedule(group, subject);
+    } else if (cursor.isStopped()) {
+      edits.schedule(group, subject, Pending.NEVER);
+    } else if (backlog == 0 || step.attempt() == 0 || (open != null && open.dueMillis() > 0)) {
+      // Only the usual settlement is certain to find its subject due.
+      work.makeDue(group, subject);
+    }
+    return result;
+  }
+
+  /** Refuses a time that a purge or a publish has made wrong since the leader chose it. */
+  private StepResult schedule(Group group, Step step, Cursor cursor, SubjectState state) {
+    boolean isCurrent =
+        !cursor.isRemoved(cursor.firstId(), state.firstId())
+            && (group.isOrdered() || step.toId() >= cursor.head(state.head().messageId()));
+    if (!isCurrent || cursor.isStopped() || edits.pending(group, step.subject()) == null) {
+      return StepResult.REJECTED;
+    }
+    edits.schedule(group, step.subject(), step.dueMillis());
+    return StepResult.APPLIED;
+  }
+
+  private StepResult change(Group group, Step step, Cursor cursor, SubjectState state) {
+    Subject subject = step.subject();
     if (step.kind() == Step.Kind.DROP || step.kind() == Step.Kind.RESEND) {
-      LogDeadLetter letter = replaceDeadLetter(group, step, null);
+      LogDeadLetter letter = edits.replaceDeadLetter(group, subject, step.id(), null);
       if (letter == null) {
         return StepResult.REJECTED;
       }
+      if (step.kind() == Step.Kind.RESEND) {
+        return resend(group, subject, letter, cursor);
+      }
       cursor.apply(group, step); // continues the subject if this letter has stopped it
-      return step.kind() == Step.Kind.DROP
-          ? StepResult.APPLIED
-          : new StepResult(
-              true,
-              publish.applyAsLong(
-                  new NewMessage(
-                      step.subject(), letter.getBody(), 0, letter.getHeadersMap(), null)));
+      return StepResult.APPLIED;
     }
-    if (!cursor.apply(group, step, id -> replaceReason(group, step.subject(), id, null))) {
+    long firstId = cursor.firstId();
+    boolean mayBeResent = cursor.mayBeResent(step.kind() == Step.Kind.SEEK ? firstId : step.id());
+    // The first skip of a group that starts late passes messages that were never meant for it.
+    boolean countsSkip = cursor.isStarted() || group.startMillis() == 0;
+    long backlog = step.kind() == Step.Kind.SKIP ? PendingWork.backlog(cursor, state) : 0;
+    if (step.id() > state.lastId() + 1 // the subject was forgotten
+        || !cursor.apply(group, step, id -> edits.setReason(group, subject, id, null))) {
       return StepResult.REJECTED;
     }
-    if (step.kind() == Step.Kind.RETRY && !step.reason().isEmpty()) {
-      replaceReason(group, step.subject(), step.id(), step.reason());
+    if (step.isFailure()) {
+      edits.setReason(group, subject, step.id(), step.reason());
+    } else if (step.kind() == Step.Kind.ACK || step.kind() == Step.Kind.DEAD_LETTER) {
+      edits.counts(group).settled++;
+      if (mayBeResent) {
+        edits.dropResent(group, subject, step.id(), step.id());
+      }
+    } else if (step.kind() == Step.Kind.SEEK && mayBeResent) {
+      edits.dropResent(group, subject, firstId, step.id() - 1);
+    } else if (step.kind() == Step.Kind.SKIP && countsSkip) {
+      long skipped = backlog - PendingWork.backlog(cursor, state);
+      work.countRemoved(
+          group, subject, state, Math.max(step.id(), state.firstId()), step.toId(), skipped);
     }
     LogDeadLetter letter = step.deadLetter();
     if (letter != null) {
-      replaceDeadLetter(group, step, letter.toBuilder().setDeadLetteredAtMillis(nowMillis).build());
+      edits.replaceDeadLetter(
+          group, subject, step.id(), letter.toBuilder().setDeadLetteredAtMillis(nowMillis).build());
     }
     return StepResult.APPLIED;
   }
 
-  private void replaceReason(Group group, Subject subject, long id, @Nullable String after) {
-    reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(after));
-  }
-
-  /** Returns the letter that was there. After a seek, a message can become a dead letter again. */
-  private @Nullable LogDeadLetter replaceDeadLetter(
-      Group group, Step step, @Nullable LogDeadLetter after) {
-    DeadLetterKey key = new DeadLetterKey(group.id(), step.subject(), step.id());
-    Optional<LogDeadLetter> changed = deadLetters.put(key, Optional.ofNullable(after));
-    LogDeadLetter before =
-        changed == null ? view.deadLetter(group, step.subject(), step.id()) : changed.orElse(null);
-    Group counted = Objects.requireNonNull(group(group.name()));
-    long letters = counted.deadLetters() + (after == null ? 0 : 1) - (before == null ? 0 : 1);
-    groups.put(group.name(), Optional.of(counted.inShard(counted.startMillis(), letters)));
-    return before;
-  }
-
-  private @Nullable Group group(String name) {
-    return groups.containsKey(name) ? groups.get(name).orElse(null) : view.group(name);
+  /**
+   * Gives the letter a reserved id: that is above all ids that the group's workers have seen, as
+   * exactly-once effects need it, and has no message for other groups and subscribers.
+   */
+  private StepResult resend(Group group, Subject subject, LogDeadLetter letter, Cursor cursor) {
+    boolean staysInPlace = cursor.isStoppedBy(letter.getId());
+    long id = staysInPlace ? letter.getId() : subjects.reserveId(subject);
+    Map<String, String> headers = new HashMap<>(letter.getHeadersMap());
+    headers.putIfAbsent(RESENT_FROM, Long.toString(letter.getId()));
+    byte[] frame =
+        MessageFrame.encode(
+            new NewMessage(subject, letter.getBody(), 0, headers, null),
+            id,
+            staysInPlace ? letter.getPublishedAtMillis() : nowMillis,
+            0,
+            0,
+            0);
+    edits.resent.add(
+        new Resent(
+            new CursorKey(group.epoch(), subject),
+            id,
+            id,
+            new StoredMessage(subject, id, 0, frame)));
+    cursor.resend(id);
+    return new StepResult(true, id);
   }
 }

@@ -18,9 +18,6 @@ import org.raftbroker.storage.SubjectState;
  * those to remove may be in the archive, and there may be millions.
  */
 final class SubjectLimits {
-  /** Bytes between two size marks of a subject; a limit in bytes is enforced in these steps. */
-  static final long MARK_BYTES = 64 * 1024;
-
   private final ShardView view;
   private final Function<Subject, List<ReservedRange>> newRuns;
 
@@ -44,7 +41,7 @@ final class SubjectLimits {
   SubjectState obeyed(
       Subject subject, SubjectSettings limits, SubjectState state, long bytesBefore) {
     long bytes = state.kept().publishedBytes();
-    boolean isMarked = bytes / MARK_BYTES != bytesBefore / MARK_BYTES;
+    boolean isMarked = bytes / SizeMark.BYTES != bytesBefore / SizeMark.BYTES;
     if (isMarked) {
       mark(subject, state.lastId(), bytes);
     }

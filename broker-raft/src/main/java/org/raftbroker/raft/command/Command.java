@@ -8,6 +8,7 @@ import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
@@ -128,7 +129,7 @@ public sealed interface Command {
 
   /**
    * Applies steps to a group that still has this epoch. Returns one number for each step: 0 if it
-   * is refused, the new id if it resends, otherwise 1.
+   * is refused, the id of the message if it resends, otherwise 1.
    */
   record AdvanceGroup(String name, long epoch, List<Step> steps) implements Command {
     public AdvanceGroup {
@@ -141,7 +142,54 @@ public sealed interface Command {
     }
   }
 
-  /** Removes up to {@code maxRows} expired messages, expired keys, and unreadable messages each. */
+  /**
+   * Records that a worker may hold leases of a group that still has this epoch, so that the next
+   * leader waits for it.
+   *
+   * @param generation rises with each link of the worker; {@link #LEFT} if it holds nothing any
+   *     more
+   */
+  record RegisterWorker(String name, long epoch, long session, long generation) implements Command {
+    public static final long LEFT = -1;
+
+    @Override
+    public int weight() {
+      return 3 * OVERHEAD_BYTES;
+    }
+  }
+
+  /** Replaces the retention policies by a higher version. Returns 1; 0 if it is not higher. */
+  record ReplaceRetention(long version, List<RetentionPolicy> policies) implements SingleCommand {
+    public ReplaceRetention {
+      policies = List.copyOf(policies);
+    }
+
+    @Override
+    public int weight() {
+      return OVERHEAD_BYTES
+          + policies.stream().mapToInt(policy -> 4 + policy.toProto().getSerializedSize()).sum();
+    }
+  }
+
+  /** Removes what their retention policies allow from these subjects. */
+  record ApplyRetention(List<Subject> subjects) implements Command {
+    public ApplyRetention {
+      subjects = List.copyOf(subjects);
+    }
+
+    @Override
+    public int weight() {
+      return OVERHEAD_BYTES
+          + subjects.stream()
+              .mapToInt(subject -> 4 + NewMessage.UTF8_BYTES_PER_CHAR * subject.name().length())
+              .sum();
+    }
+  }
+
+  /**
+   * Removes up to {@code maxRows} expired messages, expired keys, and unreadable messages each.
+   * Also continues the searches of groups for older work.
+   */
   record Expire(int maxRows) implements Command {}
 
   /**

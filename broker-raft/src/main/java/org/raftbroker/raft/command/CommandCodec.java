@@ -35,6 +35,7 @@ import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
@@ -43,11 +44,15 @@ import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
@@ -171,6 +176,22 @@ public final class CommandCodec {
           .setName(advance.name())
           .setEpoch(advance.epoch())
           .addAllSteps(advance.steps().stream().map(CommandCodec::toProto).toList());
+    } else if (command instanceof RegisterWorker register) {
+      proto
+          .getRegisterWorkerBuilder()
+          .setName(register.name())
+          .setEpoch(register.epoch())
+          .setSession(register.session())
+          .setGeneration(register.generation());
+    } else if (command instanceof ReplaceRetention replace) {
+      proto
+          .getReplaceRetentionBuilder()
+          .setVersion(replace.version())
+          .addAllPolicies(replace.policies().stream().map(RetentionPolicy::toProto).toList());
+    } else if (command instanceof ApplyRetention apply) {
+      proto
+          .getApplyRetentionBuilder()
+          .addAllSubjects(apply.subjects().stream().map(Subject::name).toList());
     } else {
       throw new IllegalStateException("no encoding for " + command.getClass().getName());
     }
@@ -224,6 +245,24 @@ public final class CommandCodec {
             advance.getEpoch(),
             advance.getStepsList().stream().map(step -> step(known(step), subjects)).toList());
       }
+      case REGISTER_WORKER -> {
+        var register = known(proto.getRegisterWorker());
+        yield new RegisterWorker(
+            register.getName(),
+            register.getEpoch(),
+            register.getSession(),
+            register.getGeneration());
+      }
+      case REPLACE_RETENTION -> {
+        var replace = known(proto.getReplaceRetention());
+        replace.getPoliciesList().forEach(policy -> known(known(policy).getLimits()));
+        yield new ReplaceRetention(replace.getVersion(), Retention.of(replace).policies());
+      }
+      case APPLY_RETENTION ->
+          new ApplyRetention(
+              known(proto.getApplyRetention()).getSubjectsList().stream()
+                  .map(name -> subject(name, subjects))
+                  .toList());
       case COMMAND_NOT_SET -> throw ofNewerVersion();
     };
   }

@@ -75,14 +75,17 @@ final class AgeLimit {
 
   private Search search(AgingSubject aging) {
     Subject subject = aging.subject();
-    int maxAgeSeconds = shard.reader().settings(subject).maxAgeSeconds();
+    int maxAgeSeconds = shard.reader().limits(subject).maxAgeSeconds();
     long timeMillis = clockMillis.getAsLong() - TimeUnit.SECONDS.toMillis(maxAgeSeconds);
     return new Search(
         aging,
         maxAgeSeconds,
-        shard
-            .firstIdAtOrAfter(subject, timeMillis)
-            .orTimeout(SEARCH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS));
+        // Without a maximum age, its policy was changed since.
+        maxAgeSeconds == 0
+            ? CompletableFuture.completedFuture(1L)
+            : shard
+                .firstIdAtOrAfter(subject, timeMillis)
+                .orTimeout(SEARCH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS));
   }
 
   private void purge(Search search)
@@ -92,8 +95,8 @@ final class AgeLimit {
     long firstId = search.firstId().get();
     long keptFrom = reader.firstId(subject);
     boolean isOver = search.aging().upToId() < keptFrom;
-    boolean isWanted = reader.settings(subject).maxAgeSeconds() == search.maxAgeSeconds();
-    if (isWanted && (firstId > keptFrom || isOver)) {
+    boolean isWanted = reader.limits(subject).maxAgeSeconds() == search.maxAgeSeconds();
+    if (isWanted && (firstId > keptFrom || isOver || search.maxAgeSeconds() == 0)) {
       var unused =
           shard
               .propose(new PurgeSubject(subject, firstId - 1))

@@ -2,6 +2,7 @@ package org.raftbroker.raft.ratis;
 
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -9,16 +10,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.AgingSubject;
+import org.raftbroker.storage.ShardReader.Failure;
+import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
@@ -143,6 +149,46 @@ final class GuardedReader implements ShardReader {
   @Override
   public List<Group> groups(String afterName, int limit) {
     return read(reader -> reader.groups(afterName, limit));
+  }
+
+  @Override
+  public Retention retention() {
+    return read(ShardReader::retention);
+  }
+
+  @Override
+  public List<Group> groupsOf(Subject subject) {
+    return read(reader -> reader.groupsOf(subject));
+  }
+
+  @Override
+  public List<Group> searchingGroups() {
+    return read(ShardReader::searchingGroups);
+  }
+
+  @Override
+  public @Nullable Pending pending(Group group, Subject subject) {
+    return read(reader -> reader.pending(group, subject));
+  }
+
+  @Override
+  public List<Pending> pending(Pending from, int limit) {
+    return read(reader -> reader.pending(from, limit));
+  }
+
+  @Override
+  public Map<Long, Long> workers(Group group) {
+    return read(reader -> reader.workers(group));
+  }
+
+  @Override
+  public @Nullable StoredMessage resent(Group group, Subject subject, long fromId, long toId) {
+    return read(reader -> reader.resent(group, subject, fromId, toId));
+  }
+
+  @Override
+  public List<Failure> failures(Group group, String afterSubject, long afterId, int limit) {
+    return read(reader -> reader.failures(group, afterSubject, afterId, limit));
   }
 
   @Override

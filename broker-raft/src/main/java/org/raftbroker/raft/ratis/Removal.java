@@ -33,14 +33,17 @@ final class Removal {
   /** Counts what an entry has added and removed. Runs on the apply thread. */
   void onApplied(Changes changes) {
     long removed = (long) changes.expiredMessages().size() + changes.expiredKeys().size();
-    for (Changes.RemovedRange run : changes.retention().removed()) {
+    for (Changes.RemovedRange run : changes.kept().removed()) {
       removed += 1 + Math.max(run.messages(), run.bytes() / BYTES_PER_ROW);
     }
     removedRows.addAndGet(removed);
     publishedRows.addAndGet(changes.messages().size());
   }
 
-  /** Removes some of what is due; returns whether that was so much that more probably is. */
+  /**
+   * Removes some of what is due, and continues the searches of groups. Returns whether more is
+   * probably left.
+   */
   boolean removeSome(ReplicatedShard shard, long nowMillis)
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.leads() || !hasRemovable(shard, nowMillis)) {
@@ -50,12 +53,12 @@ final class Removal {
     removedRows.set(0);
     shard.propose(new Expire(rows)).get(ENTRY_SECONDS, TimeUnit.SECONDS);
     rows = (int) Math.min(MIN_ROWS + 2 * publishedRows.get(), MAX_ROWS);
-    return removedRows.get() >= MIN_ROWS;
+    return removedRows.get() >= MIN_ROWS || !shard.reader().searchingGroups().isEmpty();
   }
 
   private static boolean hasRemovable(ReplicatedShard shard, long nowMillis) {
     try {
-      return shard.reader().hasRemovable(nowMillis);
+      return shard.reader().hasRemovable(nowMillis) || !shard.reader().searchingGroups().isEmpty();
     } catch (StoreException e) {
       return false; // not serving: nothing can be removed
     }

@@ -240,6 +240,7 @@ final class ShardStateMachine extends BaseStateMachine {
     updateLastAppliedTermIndex(logEntry.getTerm(), index);
     replica.removal.onApplied(applied.changes());
     listener.onApplied(replica.number, applied.changes().messages());
+    listener.onChanged(replica.number, applied.changes());
     return new Outcomes(applied.outcomes());
   }
 

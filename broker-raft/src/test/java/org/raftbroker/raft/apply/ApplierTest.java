@@ -591,13 +591,13 @@ final class ApplierTest {
       apply(1 + i, append(message(ORDERS, body)));
     }
 
-    assertThat(keptBytes()).isBetween(1L << 20, (1L << 20) + 2 * SubjectLimits.MARK_BYTES);
+    assertThat(keptBytes()).isBetween(1L << 20, (1L << 20) + 2 * Changes.SizeMark.BYTES);
     SubjectState state = known(ORDERS);
     assertThat(state.kept().messages()).isEqualTo(300 - state.firstId() + 1);
 
     // A lower limit applies at once.
     apply(400, new UpdateSubject(ORDERS, new SettingsChange(null, null, null, null, 1L << 19)));
-    assertThat(keptBytes()).isBetween(1L << 19, (1L << 19) + 2 * SubjectLimits.MARK_BYTES);
+    assertThat(keptBytes()).isBetween(1L << 19, (1L << 19) + 2 * Changes.SizeMark.BYTES);
 
     while (store.reader().hasRemovable(500)) {
       apply(500, new Expire(7));
@@ -711,7 +711,7 @@ final class ApplierTest {
         ArchiveState.NONE,
         List.of(),
         List.of(),
-        Changes.Retention.NONE,
+        Changes.Kept.NONE,
         null,
         GroupChanges.NONE);
   }

@@ -82,22 +82,21 @@ final class ApplyPropertyTest {
 
   @Test
   void theCheckFindsSettingsThatAreNotWritten() {
-    assertIsFound(c -> copy(c, c.timeMillis(), c.reserved(), false, true, Changes.Retention.NONE));
+    assertIsFound(c -> copy(c, c.timeMillis(), c.reserved(), false, true, Changes.Kept.NONE));
   }
 
   @Test
   void theCheckFindsARemovalThatIsForgotten() {
     assertIsFound(
         c -> {
-          Changes.Retention all = c.retention();
+          Changes.Kept all = c.retention();
           return copy(
               c,
               c.timeMillis(),
               c.reserved(),
               false,
               true,
-              new Changes.Retention(
-                  all.settings(), all.marks(), Map.of(), all.removed(), all.aging()));
+              new Changes.Kept(all.settings(), all.marks(), Map.of(), all.removed(), all.aging()));
         });
   }
 
@@ -150,7 +149,7 @@ final class ApplyPropertyTest {
       List<Changes.ReservedRange> reserved,
       boolean withoutOrigins,
       boolean withExpired,
-      Changes.Retention retention) {
+      Changes.Kept retention) {
     return new Changes(
         right.term(),
         right.logIndex(),

@@ -12,6 +12,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.SubscriptionStatus;
 import org.raftbroker.message.BrokerException;
@@ -44,6 +45,7 @@ public record AdminService(
     ClusterAdmin cluster,
     AccessAdmin access,
     Groups groups,
+    RetentionPolicies retention,
     Quotas quotas,
     Delivery delivery,
     BooleanSupplier ready,
@@ -68,7 +70,10 @@ public record AdminService(
                 AdminGrpc.getListSubscriptionsMethod(),
                 requiring(Action.MONITOR, this::subscriptions));
     return new GroupAdmin(groups)
-        .bindTo(new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(nodes))))
+        .bindTo(
+            new RetentionAdmin(retention, limits.idempotencyWindow())
+                .bindTo(
+                    new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(nodes)))))
         .build();
   }
 

@@ -96,8 +96,8 @@ final class ConsumeCalls {
   }
 
   /**
-   * Ends every stream with {@code reason}, and every new one at once. Workers keep their leases.
-   * Any thread.
+   * Ends every stream with {@code reason}, and every new one at once. Workers keep their leases if
+   * they return in time. Any thread.
    */
   void endAll(BrokerException reason) {
     ended = reason;
@@ -155,7 +155,7 @@ final class ConsumeCalls {
             }
             List<Settlement> settlements = WorkerFormat.checked(request.getSettlementsList(), 0);
             if (hasWorker) {
-              pass(settlements, request.getDrain());
+              pass(request, settlements);
               return;
             }
             hasWorker = true;
@@ -171,7 +171,7 @@ final class ConsumeCalls {
                                     throw BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
                                   }
                                   begin(worker, group);
-                                  pass(settlements, request.getDrain());
+                                  pass(request, settlements);
                                 }),
                         loop);
           });
@@ -185,17 +185,26 @@ final class ConsumeCalls {
       onEnd.add(caller.watch(permitted, refusal -> loop.execute(() -> end(refusal))));
       call.sendHeaders(new Metadata());
       Relay started =
-          new Relay(groups.leaders(), new SystemScheduler(loop), worker, group.id(), this);
+          new Relay(
+              groups.leaders(),
+              new SystemScheduler(loop),
+              worker,
+              group.id(),
+              !streamsRequests,
+              this);
       relay = started;
       onEnd.add(started::close);
       started.start();
     }
 
-    private void pass(List<Settlement> settlements, boolean drain) {
+    private void pass(ConsumeRequest request, List<Settlement> settlements) {
       Relay started = Objects.requireNonNull(relay);
       // First, so that the slots that the settlements free stay empty.
-      if (drain) {
+      if (request.getDrain()) {
         started.drain();
+      }
+      if (request.hasStuckHandlers()) {
+        started.setStuckHandlers(WorkerFormat.stuckHandlers(request.getStuckHandlers()));
       }
       started.settle(settlements);
       if (leaves) {

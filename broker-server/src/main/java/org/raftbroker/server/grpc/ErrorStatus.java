@@ -138,7 +138,8 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           MEMBER_UNKNOWN,
           NOT_IN_POLICY,
           GROUP_NOT_FOUND,
-          RETENTION_NOT_FOUND, DEAD_LETTER_NOT_FOUND ->
+          RETENTION_NOT_FOUND,
+          DEAD_LETTER_NOT_FOUND ->
           Code.NOT_FOUND;
       case IDEMPOTENCY_KEY_REUSED, SUBJECT_EXISTS, GROUP_EXISTS -> Code.ALREADY_EXISTS;
       case BODY_TOO_LARGE,

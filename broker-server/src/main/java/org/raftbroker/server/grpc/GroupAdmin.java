@@ -33,7 +33,14 @@ import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.ListDeadLettersResponse;
 import org.raftbroker.proto.admin.ListGroupsRequest;
 import org.raftbroker.proto.admin.ListGroupsResponse;
+import org.raftbroker.proto.admin.ListPositionsRequest;
+import org.raftbroker.proto.admin.ListPositionsResponse;
+import org.raftbroker.proto.admin.ListRetriesRequest;
+import org.raftbroker.proto.admin.ListRetriesResponse;
+import org.raftbroker.proto.admin.ListWorkersRequest;
+import org.raftbroker.proto.admin.ListWorkersResponse;
 import org.raftbroker.proto.admin.ResendDeadLetterResponse;
+import org.raftbroker.proto.admin.Retry;
 import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.SubjectId;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
@@ -52,6 +59,9 @@ record GroupAdmin(Groups groups) {
         .audited(AdminGrpc.getUpdateGroupMethod(), this::update)
         .audited(AdminGrpc.getSeekGroupMethod(), this::seek)
         .audited(AdminGrpc.getDeleteGroupMethod(), this::delete)
+        .unary(AdminGrpc.getListWorkersMethod(), this::listWorkers)
+        .unary(AdminGrpc.getListRetriesMethod(), this::listRetries)
+        .unary(AdminGrpc.getListPositionsMethod(), this::listPositions)
         .unary(AdminGrpc.getListDeadLettersMethod(), this::listDeadLetters)
         .unary(AdminGrpc.getReadDeadLetterMethod(), this::readDeadLetter)
         .audited(AdminGrpc.getResendDeadLetterMethod(), this::resend)
@@ -173,6 +183,64 @@ record GroupAdmin(Groups groups) {
               .formatted(group.name(), subject, String.join(", ", group.subjects())));
     }
     return Step.of(kind, subject, WireFormat.id(id));
+  }
+
+  private CompletableFuture<ListWorkersResponse> listWorkers(
+      Caller caller, ListWorkersRequest request) {
+    return inspected(caller, request.getGroup())
+        .thenCompose(group -> groups.workers(group, SubjectAdmin.MAX_PAGE_SIZE))
+        .thenApply(workers -> ListWorkersResponse.newBuilder().addAllWorkers(workers).build());
+  }
+
+  private CompletableFuture<ListRetriesResponse> listRetries(
+      Caller caller, ListRetriesRequest request) {
+    int pageSize = SubjectAdmin.pageSize(request.getPageSize());
+    SubjectId after = letterIn(request.getPageToken());
+    return inspected(caller, request.getGroup())
+        .thenCompose(group -> groups.retries(group, after, pageSize))
+        .thenApply(
+            retries -> {
+              ListRetriesResponse.Builder page =
+                  ListRetriesResponse.newBuilder().addAllRetries(retries);
+              if (retries.size() == pageSize) {
+                Retry last = retries.get(pageSize - 1);
+                page.setNextPageToken(
+                    token(
+                        DeadLetter.newBuilder()
+                            .setSubject(last.getSubject())
+                            .setId(last.getId())
+                            .build()));
+              }
+              return page.build();
+            });
+  }
+
+  /**
+   * Reasons often quote the message, and workers have addresses: seeing the subjects is not enough.
+   */
+  private CompletableFuture<Group> inspected(Caller caller, String name) {
+    return groups
+        .get(name)
+        .thenApply(
+            group ->
+                permitted(
+                    caller,
+                    caller.mayDoAll(Action.ADMINISTER, group.patterns())
+                        ? Action.ADMINISTER
+                        : Action.CONSUME,
+                    group));
+  }
+
+  private CompletableFuture<ListPositionsResponse> listPositions(
+      Caller caller, ListPositionsRequest request) {
+    Subject subject = new Subject(request.getSubject());
+    if (!isVisible(caller, List.of(subject.name()))) {
+      caller.require(Action.FETCH, subject); // refuses, and names a permission that would do
+    }
+    return groups
+        .positions(subject, group -> isVisible(caller, group.subjects()))
+        .thenApply(
+            positions -> ListPositionsResponse.newBuilder().addAllPositions(positions).build());
   }
 
   private CompletableFuture<DeleteGroupResponse> delete(Caller caller, DeleteGroupRequest request) {

@@ -45,9 +45,17 @@ final class WorkerFormat {
         .setConcurrency(Math.max(1, worker.getConcurrency()))
         .setSession(
             worker.getSession() == 0 ? ThreadLocalRandom.current().nextLong() : worker.getSession())
-        .setReconnects(worker.getReconnects())
+        .setReconnects(Math.max(0, worker.getReconnects()))
+        .setReportsStart(worker.getReportsStart())
         .addAllHeld(worker.getHeldList().stream().map(WorkerFormat::checked).toList())
         .build();
+  }
+
+  static int stuckHandlers(int count) {
+    if (count < 0) {
+      throw invalid("stuck_handlers", "stuck_handlers is %s; give 0 or more".formatted(count));
+    }
+    return count;
   }
 
   static BrokerException invalid(String field, String message) {
@@ -72,7 +80,7 @@ final class WorkerFormat {
         || settlement.getAction() == Settlement.Action.UNRECOGNIZED) {
       throw new BrokerException(
           Reason.SETTLEMENT_INVALID,
-          "a settlement has no known action; use ACK, RETRY, RELEASE, DEAD_LETTER or EXTEND");
+          "a settlement has no known action; use ACK, RETRY, RELEASE, DEAD_LETTER, EXTEND or START");
     }
     boolean isExtension = settlement.getAction() == Settlement.Action.EXTEND;
     if ((isExtension ? settlement.getDelayMillis() : settlement.getLeaseMillis()) != 0) {

@@ -19,38 +19,49 @@ import org.raftbroker.proto.peer.GroupState;
  * a group.
  */
 record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
-  private static final List<Gauge> GAUGES =
+  private static final List<Series> COUNTERS =
       List.of(
-          new Gauge(
+          new Series(
+              "broker_group_settled_messages",
+              "Messages that were acknowledged or dead-lettered",
+              state -> state.getGroup().getSettled()),
+          new Series(
+              "broker_group_removed_messages",
+              "Messages that a purge, a limit or their expiration removed before the group had settled them",
+              state -> state.getGroup().getRemoved()));
+
+  private static final List<Series> GAUGES =
+      List.of(
+          new Series(
               "broker_group_backlog_messages",
               "Messages that the group has not settled",
-              state -> state.getCount().getBacklog()),
-          new Gauge(
+              state -> state.getGroup().getBacklog()),
+          new Series(
               "broker_group_oldest_age_seconds",
               "For how long the oldest of them has been due",
-              state -> state.getCount().getOldestAgeMillis() / 1000.0),
-          new Gauge(
+              state -> state.getOldest().getAgeMillis() / 1000.0),
+          new Series(
               "broker_group_in_flight_messages",
               "Messages that workers hold",
               GroupState::getInFlight),
-          new Gauge(
+          new Series(
               "broker_group_dead_letters",
               "Dead letters",
               state -> state.getGroup().getDeadLetters()),
-          new Gauge(
+          new Series(
               "broker_group_stopped_subjects",
               "Subjects that a dead letter has stopped",
-              state -> state.getCount().getStoppedSubjects()),
-          new Gauge(
+              state -> state.getGroup().getStoppedSubjects()),
+          new Series(
               "broker_group_workers",
               "Connected workers; each shard has all of them",
               GroupState::getWorkers),
-          new Gauge(
+          new Series(
               "broker_group_paused",
               "1 if the group is paused, else 0",
               state -> state.getGroup().getSettings().getPaused() ? 1 : 0));
 
-  private record Gauge(String name, String help, ToDoubleFunction<GroupState> value) {}
+  private record Series(String name, String help, ToDoubleFunction<GroupState> value) {}
 
   @Override
   public MetricSnapshots collect() {
@@ -63,7 +74,7 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
       }
     }
     MetricSnapshots.Builder all = MetricSnapshots.builder();
-    for (Gauge gauge : GAUGES) {
+    for (Series gauge : GAUGES) {
       GaugeSnapshot.Builder snapshot = GaugeSnapshot.builder().name(gauge.name).help(gauge.help);
       states.forEach(
           (labels, state) ->
@@ -74,17 +85,18 @@ record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
                       .build()));
       all.metricSnapshot(snapshot.build());
     }
-    CounterSnapshot.Builder settled =
-        CounterSnapshot.builder()
-            .name("broker_group_settled_messages")
-            .help("Messages that were acknowledged or dead-lettered");
-    states.forEach(
-        (labels, state) ->
-            settled.dataPoint(
-                CounterDataPointSnapshot.builder()
-                    .labels(labels)
-                    .value((double) state.getSettled())
-                    .build()));
-    return all.metricSnapshot(settled.build()).build();
+    for (Series counter : COUNTERS) {
+      CounterSnapshot.Builder snapshot =
+          CounterSnapshot.builder().name(counter.name).help(counter.help);
+      states.forEach(
+          (labels, state) ->
+              snapshot.dataPoint(
+                  CounterDataPointSnapshot.builder()
+                      .labels(labels)
+                      .value(counter.value.applyAsDouble(state))
+                      .build()));
+      all.metricSnapshot(snapshot.build());
+    }
+    return all.build();
   }
 }

@@ -110,6 +110,8 @@ final class ReplicaFormat {
         .setHeadMessageId(state.head().messageId())
         .setHeadChecksum(state.head().checksum())
         .setHeadReservedFrom(state.head().reservedFrom())
+        .setHeadMillis(state.head().millis())
+        .setArchivedChangedIndex(state.archived().changedIndex())
         .setStoredMessages(state.stored().messages())
         .setStoredBytes(state.stored().bytes())
         .setArchivedId(state.archived().id())
@@ -133,10 +135,14 @@ final class ReplicaFormat {
                 proto.getHeadId(),
                 proto.getHeadMessageId(),
                 proto.getHeadChecksum(),
-                proto.getHeadReservedFrom()),
+                proto.getHeadReservedFrom(),
+                proto.getHeadMillis()),
             new SubjectState.Stored(proto.getStoredMessages(), proto.getStoredBytes()),
             new SubjectState.Archived(
-                proto.getArchivedId(), proto.getArchivedMessages(), proto.getArchivedBytes()),
+                proto.getArchivedId(),
+                proto.getArchivedMessages(),
+                proto.getArchivedBytes(),
+                proto.getArchivedChangedIndex()),
             new SubjectState.Kept(
                 proto.getFirstId(),
                 proto.getKeptMessages(),

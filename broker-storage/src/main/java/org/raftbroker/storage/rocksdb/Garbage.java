@@ -72,7 +72,7 @@ final class Garbage {
   synchronized void write(WriteBatch batch, Changes changes, long deadLetterBytes)
       throws RocksDBException {
     long before = messageBytes + rowBytes;
-    for (Changes.RemovedRange run : changes.retention().removed()) {
+    for (Changes.RemovedRange run : changes.kept().removed()) {
       count(run.subjectNumber(), run.bytes());
     }
     for (BacklogRange run : changes.archived()) {

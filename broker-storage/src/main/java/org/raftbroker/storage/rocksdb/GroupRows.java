@@ -4,37 +4,139 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.message.PatternIndex;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.DeadLetterKey;
 import org.raftbroker.storage.GroupChanges.ReasonKey;
+import org.raftbroker.storage.GroupChanges.Resent;
+import org.raftbroker.storage.GroupChanges.WorkerKey;
+import org.raftbroker.storage.ShardReader.Failure;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * Groups, the reasons of their failures and their dead letters on disk. Nothing is kept in memory.
- * Any thread may read.
+ * Groups, their workers, the reasons of their failures and their dead letters. The groups are in
+ * memory, too, because each publish needs them. Only the apply thread writes; any thread may read.
  */
-record GroupRows(Database db) {
+final class GroupRows {
+  private final Database db;
+  private final NavigableMap<String, Group> byName = new ConcurrentSkipListMap<>();
+  // Never changed, only replaced.
+  private volatile PatternIndex<String> namesBySubject;
+
+  GroupRows(Database db) {
+    this.db = db;
+    db.scan(
+        db.rows,
+        Rows.numbers(Rows.GROUP),
+        Rows.after(Rows.GROUP),
+        row -> {
+          Group group = Group.of(parse(LogGroup.parser(), row.value()));
+          byName.put(group.name(), group);
+          return true;
+        });
+    namesBySubject = index();
+  }
+
+  private PatternIndex<String> index() {
+    PatternIndex<String> index = new PatternIndex<>();
+    byName.forEach((name, group) -> group.patterns().forEach(pattern -> index.add(pattern, name)));
+    return index;
+  }
+
   @Nullable Group group(String name) {
-    byte[] row = db.get(groupKey(name));
-    return row == null ? null : Group.of(parse(LogGroup.parser(), row));
+    return byName.get(name);
   }
 
   List<Group> groups(String afterName, int limit) {
+    return byName.tailMap(afterName, false).values().stream().limit(limit).toList();
+  }
+
+  /** Returns the groups that have a subject, in the same order on every replica. */
+  List<Group> of(Subject subject) {
+    PatternIndex<String> index = namesBySubject;
+    if (index.isEmpty()) {
+      return List.of();
+    }
+    Set<String> names = new LinkedHashSet<>(2);
+    index.forEachMatch(subject, names::add);
+    List<Group> found = new ArrayList<>(names.size());
+    for (String name : names) {
+      Optional.ofNullable(byName.get(name)).ifPresent(found::add);
+    }
+    return found;
+  }
+
+  List<Group> searching() {
+    return byName.values().stream().filter(group -> group.progress().isSearching()).toList();
+  }
+
+  /** Records the groups of an entry whose batch is written. */
+  void remember(GroupChanges changes) {
+    boolean hasOtherPatterns = !changes.endedGroups().isEmpty();
+    for (Map.Entry<String, Optional<Group>> changed : changes.groups().entrySet()) {
+      if (changed.getValue().isPresent()) {
+        hasOtherPatterns |= byName.put(changed.getKey(), changed.getValue().get()) == null;
+      } else {
+        byName.remove(changed.getKey());
+      }
+    }
+    if (hasOtherPatterns) {
+      namesBySubject = index();
+    }
+  }
+
+  Map<Long, Long> workers(Group group) {
+    Map<Long, Long> generations = new HashMap<>();
+    db.scan(
+        db.rows,
+        Rows.numbers(Rows.WORKER, group.epoch()),
+        Rows.after(Rows.WORKER, group.epoch()),
+        row -> {
+          generations.put(Rows.number(row.key(), 1), Rows.valueOf(row.value()));
+          return true;
+        });
+    return generations;
+  }
+
+  @Nullable StoredMessage resent(Group group, Subject subject, long fromId, long toId) {
+    Database.Row row =
+        db.first(
+            db.rows,
+            messageKey(Rows.RESENT, group.epoch(), subject.name(), fromId),
+            messageKey(Rows.RESENT, group.epoch(), subject.name(), toId + 1));
+    return row == null ? null : StoredMessage.ofFrame(subject, row.value());
+  }
+
+  List<Failure> failures(Group group, String afterSubject, long afterId, int limit) {
     return db.list(
         db.rows,
-        groupKey(afterName + '\0'),
-        Rows.after(Rows.GROUP),
+        messageKey(Rows.REASON, group.epoch(), afterSubject, afterId + 1),
+        Rows.after(Rows.REASON, group.epoch()),
         limit,
-        row -> Group.of(parse(LogGroup.parser(), row.value())));
+        row -> {
+          int idAt = row.key().length - Long.BYTES;
+          return new Failure(
+              Subject.accepted(Rows.text(Arrays.copyOf(row.key(), idAt - 1), 1)),
+              ByteBuffer.wrap(row.key()).getLong(idAt),
+              new String(row.value(), StandardCharsets.UTF_8));
+        });
   }
 
   String lastFailure(Group group, Subject subject, long id) {
@@ -78,8 +180,20 @@ record GroupRows(Database db) {
           messageKey(Rows.REASON, key.epoch(), key.subject().name(), key.id()),
           changed.getValue().map(reason -> reason.getBytes(StandardCharsets.UTF_8)));
     }
+    for (Map.Entry<WorkerKey, Optional<Long>> changed : changes.workers().entrySet()) {
+      WorkerKey key = changed.getKey();
+      write(
+          batch,
+          Rows.numbers(Rows.WORKER, key.epoch(), key.session()),
+          changed.getValue().map(Rows::value));
+    }
+    for (Resent resent : changes.resent()) {
+      write(batch, resent);
+    }
     for (long epoch : changes.endedEpochs()) {
       deleteAll(batch, Rows.REASON, epoch);
+      deleteAll(batch, Rows.WORKER, epoch);
+      deleteAll(batch, Rows.RESENT, epoch);
     }
 
     for (Map.Entry<DeadLetterKey, Optional<LogDeadLetter>> changed :
@@ -144,6 +258,17 @@ record GroupRows(Database db) {
     }
   }
 
+  private static void write(WriteBatch batch, Resent resent) throws RocksDBException {
+    long epoch = resent.key().epoch();
+    String subject = resent.key().subject().name();
+    byte[] first = messageKey(Rows.RESENT, epoch, subject, resent.fromId());
+    if (resent.fromId() == resent.toId()) {
+      write(batch, first, Optional.ofNullable(resent.message()).map(StoredMessage::frame));
+    } else {
+      batch.deleteRange(first, messageKey(Rows.RESENT, epoch, subject, resent.toId() + 1));
+    }
+  }
+
   private static void deleteAll(WriteBatch batch, byte tag, long number) throws RocksDBException {
     batch.deleteRange(Rows.numbers(tag, number), Rows.after(tag, number));
   }
@@ -157,11 +282,11 @@ record GroupRows(Database db) {
     return ByteBuffer.allocate(beginning.length + 8).put(beginning).putLong(id).array();
   }
 
-  private static <T> T parse(Parser<T> parser, byte[] row) {
+  static <T> T parse(Parser<T> parser, byte[] row) {
     try {
       return parser.parseFrom(row);
     } catch (InvalidProtocolBufferException e) {
-      throw new IllegalStateException("a row of a group cannot be decoded", e);
+      throw new IllegalStateException("a row cannot be decoded", e);
     }
   }
 }

@@ -38,14 +38,17 @@ final class RecentSubjects {
             states.clear();
             bytes = 0;
           }
-          int taken = STATE_BYTES + subject.name().length();
-          if (state.isForgotten()) {
+          if (state.isBlank()) {
             // The store may have no row for it any more.
-            bytes -= states.remove(subject) == null ? 0 : taken;
+            forget(subject);
           } else if (states.put(subject, state) == null) {
-            bytes += taken;
+            bytes += STATE_BYTES + subject.name().length();
           }
         });
+  }
+
+  void forget(Subject subject) {
+    bytes -= states.remove(subject) == null ? 0 : STATE_BYTES + subject.name().length();
   }
 
   /** Records that a run was archived; the rest of its subject's new state follows later. */

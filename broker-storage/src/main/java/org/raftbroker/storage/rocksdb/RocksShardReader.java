@@ -6,15 +6,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
@@ -22,6 +26,9 @@ import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.AgingSubject;
+import org.raftbroker.storage.ShardReader.Failure;
+import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.Database.Row;
@@ -78,7 +85,9 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public OptionalInt maxBodyBytesInMemory(Subject subject) {
-    return store.settings.maxBodyBytesInMemory(subject);
+    OptionalInt own = store.settings.maxBodyBytesInMemory(subject);
+    RetentionPolicy policy = own.orElse(-1) == 0 ? retention().policy(subject) : null;
+    return policy == null ? own : OptionalInt.of(policy.limits().maxBodyBytes());
   }
 
   @Override
@@ -99,33 +108,40 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public List<KnownSubject> removalsDue(int limit) {
-    return store.db.list(
-        store.db.rows,
-        Rows.numbers(Rows.REMOVAL, 0),
-        Rows.after(Rows.REMOVAL),
+    return named(
+        Rows.REMOVAL,
+        0,
         limit,
-        row -> known(store.name(Rows.number(row.key(), 0))));
+        (subject, row) -> {
+          SubjectState state = subject(subject);
+          return state == null ? null : new KnownSubject(subject, state, settings(subject));
+        });
   }
 
-  private KnownSubject known(Subject subject) {
-    SubjectState state = subject(subject);
-    if (state == null) {
-      throw store.db.problem("has no state of " + subject);
+  /** Lists rows that a subject's number identifies. The subject may be forgotten meanwhile. */
+  private <T> List<T> named(
+      byte tag, long fromNumber, int limit, BiFunction<Subject, Row, @Nullable T> as) {
+    List<T> found = new ArrayList<>();
+    for (Row row :
+        store.db.list(
+            store.db.rows, Rows.numbers(tag, fromNumber), Rows.after(tag), limit, row -> row)) {
+      Subject subject = store.nameIfKnown(Rows.number(row.key(), 0));
+      T item = subject == null ? null : as.apply(subject, row);
+      if (item != null) {
+        found.add(item);
+      }
     }
-    return new KnownSubject(subject, state, settings(subject));
+    return found;
   }
 
   @Override
   public List<AgingSubject> aging(long afterNumber, int limit) {
-    return store.db.list(
-        store.db.rows,
-        Rows.numbers(Rows.AGING, afterNumber + 1),
-        Rows.after(Rows.AGING),
+    return named(
+        Rows.AGING,
+        afterNumber + 1,
         limit,
-        row -> {
-          long number = Rows.number(row.key(), 0);
-          return new AgingSubject(store.name(number), number, Rows.valueOf(row.value()));
-        });
+        (subject, row) ->
+            new AgingSubject(subject, Rows.number(row.key(), 0), Rows.valueOf(row.value())));
   }
 
   @Override
@@ -287,8 +303,48 @@ class RocksShardReader implements ShardReader {
   }
 
   @Override
+  public Retention retention() {
+    return store.retention;
+  }
+
+  @Override
+  public List<Group> groupsOf(Subject subject) {
+    return store.groups.of(subject);
+  }
+
+  @Override
+  public List<Group> searchingGroups() {
+    return store.groups.searching();
+  }
+
+  @Override
+  public @Nullable Pending pending(Group group, Subject subject) {
+    return store.pending.get(new GroupChanges.CursorKey(group.epoch(), subject));
+  }
+
+  @Override
+  public List<Pending> pending(Pending from, int limit) {
+    return store.pending.list(from, limit);
+  }
+
+  @Override
+  public Map<Long, Long> workers(Group group) {
+    return store.groups.workers(group);
+  }
+
+  @Override
+  public @Nullable StoredMessage resent(Group group, Subject subject, long fromId, long toId) {
+    return store.groups.resent(group, subject, fromId, toId);
+  }
+
+  @Override
+  public List<Failure> failures(Group group, String afterSubject, long afterId, int limit) {
+    return store.groups.failures(group, afterSubject, afterId, limit);
+  }
+
+  @Override
   public Cursor cursor(Group group, Subject subject) {
-    return store.cursors.get(new GroupChanges.CursorKey(group.epoch(), subject));
+    return Cursor.decode(store.cursors.get(new GroupChanges.CursorKey(group.epoch(), subject)));
   }
 
   @Override

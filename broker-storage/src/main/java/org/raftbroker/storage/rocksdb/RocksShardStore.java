@@ -8,10 +8,14 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogRetention;
+import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.JournalPosition;
@@ -55,7 +59,8 @@ public final class RocksShardStore implements AutoCloseable {
   final RecentSubjects subjects;
   final SubjectRows subjectRows;
   final GroupRows groups;
-  final CursorRows cursors;
+  final DeltaRows cursors;
+  final PendingRows pending;
   final Journal journal;
   private final Garbage garbage;
   final Map<Long, OriginState> origins = new HashMap<>();
@@ -69,12 +74,13 @@ public final class RocksShardStore implements AutoCloseable {
 
   volatile Position position;
   volatile VersionedMap clusterMap;
+  volatile Retention retention;
   private volatile long subjectCount;
   private boolean failed;
 
   /**
    * @param subjectBytes heap for the states of subjects, and as much for their settings;
-   *     idempotency keys and cursors each get a sixteenth more
+   *     idempotency keys, cursors and pending work each get a sixteenth more
    * @param journalBytes most bytes of the journal
    */
   RocksShardStore(Database db, long subjectBytes, long journalBytes) {
@@ -87,7 +93,14 @@ public final class RocksShardStore implements AutoCloseable {
     this.position = value == null ? Position.START : Position.of(value);
     this.groups = new GroupRows(db);
     this.garbage = new Garbage(db);
-    this.cursors = new CursorRows(db, subjectBytes / 16);
+    this.cursors =
+        new DeltaRows(db, Rows.CURSOR, Rows.DELTA, subjectBytes / 16, new DeltaRows.Observer() {});
+    this.pending = new PendingRows(db, subjectBytes / 16);
+    byte[] policies = db.get(Rows.numbers(Rows.RETENTION));
+    this.retention =
+        policies == null
+            ? Retention.NONE
+            : Retention.of(GroupRows.parse(LogRetention.parser(), policies));
     this.journal =
         new Journal(
             db,
@@ -139,8 +152,10 @@ public final class RocksShardStore implements AutoCloseable {
         });
     passOver(changes.expiredMessages(), changes.expiredKeys());
     // Before the states: a reader of a message must see the settings under which it was published.
-    changes.retention().settings().forEach(settings::remember);
+    changes.kept().settings().forEach(settings::remember);
+    retention = Objects.requireNonNullElse(changes.kept().policies(), retention);
     subjects.putAll(changes.subjects());
+    changes.kept().forgotten().forEach(subjects::forget);
     changes.forgottenOrigins().forEach(origins::remove);
     origins.putAll(changes.origins());
     VersionedMap replaced = changes.clusterMap();
@@ -167,10 +182,12 @@ public final class RocksShardStore implements AutoCloseable {
       for (Map.Entry<Subject, SubjectState> entry : changes.subjects().entrySet()) {
         SubjectState state = entry.getValue();
         lastNumber = Math.max(lastNumber, state.number());
+        boolean isForgotten = changes.kept().forgotten().contains(entry.getKey());
         count +=
-            (state.isDeleted() ? 0 : 1)
+            (state.isDeleted() || isForgotten ? 0 : 1)
                 - (existed(entry.getKey(), state, changes.timeMillis()) ? 1 : 0);
-        if (state.isForgotten() && !changes.archive().open()) { // else the catalog needs it
+        // With an archive, the catalog must first learn of a deletion.
+        if (isForgotten || (state.isBlank() && !changes.archive().open())) {
           batch.delete(Rows.subjectKey(entry.getKey().name()));
           batch.delete(Rows.numbers(Rows.NAME, state.number()));
           continue;
@@ -215,7 +232,14 @@ public final class RocksShardStore implements AutoCloseable {
       keys.write(batch, changes);
       garbage.write(batch, changes, groups.deletedBytes(changes.groups()));
       groups.write(batch, changes.groups());
-      Runnable cursorsWritten = cursors.write(batch, changes.logIndex(), changes.groups());
+      Runnable cursorsWritten =
+          cursors.write(
+              batch,
+              changes.logIndex(),
+              changes.groups().cursors(),
+              cursor -> cursor.isEmpty() ? DeltaRows.DELETED : cursor.encode(),
+              changes.groups().endedEpochs());
+      Runnable pendingWritten = pending.write(batch, changes.logIndex(), changes.groups());
       journal.write(batch, changes);
       for (long origin : changes.forgottenOrigins()) {
         for (int slot = 0; slot < OriginState.WINDOW; slot++) {
@@ -240,6 +264,8 @@ public final class RocksShardStore implements AutoCloseable {
       batch.put(Rows.numbers(Rows.POSITION), next.value());
       db.write(batch);
       cursorsWritten.run();
+      pendingWritten.run();
+      groups.remember(changes.groups());
       position = next;
       subjectCount = count;
     } catch (RocksDBException e) {
@@ -282,8 +308,8 @@ public final class RocksShardStore implements AutoCloseable {
   }
 
   private void putRetention(WriteBatch batch, Changes changes) throws RocksDBException {
-    Changes.Retention retention = changes.retention();
-    for (Map.Entry<Subject, SubjectSettings> entry : retention.settings().entrySet()) {
+    Changes.Kept kept = changes.kept();
+    for (Map.Entry<Subject, SubjectSettings> entry : kept.settings().entrySet()) {
       byte[] key = Rows.numbers(Rows.SETTINGS, numberIn(changes, entry.getKey()));
       if (entry.getValue().equals(SubjectSettings.DEFAULT)) {
         batch.delete(key);
@@ -291,15 +317,19 @@ public final class RocksShardStore implements AutoCloseable {
         batch.put(key, Rows.settingsValue(entry.getValue()));
       }
     }
-    for (Changes.SizeMark mark : retention.marks()) {
+    for (Changes.SizeMark mark : kept.marks()) {
       batch.put(
           Rows.numbers(Rows.SIZE_MARK, numberIn(changes, mark.subject()), mark.id()),
           Rows.value(mark.publishedBytes()));
     }
-    for (Changes.RemovedRange run : retention.removed()) {
-      remove(batch, run);
+    for (Changes.RemovedRange run : kept.removed()) {
+      remove(batch, run, Objects.requireNonNull(changes.subjects().get(run.subject())));
     }
-    for (Map.Entry<Subject, Boolean> entry : retention.removals().entrySet()) {
+    if (kept.policies() != null) {
+      batch.put(Rows.numbers(Rows.RETENTION), kept.policies().toProto().toByteArray());
+    }
+    deleteReservedRuns(batch, changes);
+    for (Map.Entry<Subject, Boolean> entry : kept.removals().entrySet()) {
       byte[] key = Rows.numbers(Rows.REMOVAL, numberIn(changes, entry.getKey()));
       if (entry.getValue()) {
         batch.put(key, new byte[0]);
@@ -307,7 +337,7 @@ public final class RocksShardStore implements AutoCloseable {
         batch.delete(key);
       }
     }
-    for (Map.Entry<Subject, Long> entry : retention.aging().entrySet()) {
+    for (Map.Entry<Subject, Long> entry : kept.aging().entrySet()) {
       byte[] key = Rows.numbers(Rows.AGING, numberIn(changes, entry.getKey()));
       if (entry.getValue() == 0) {
         batch.delete(key);
@@ -317,9 +347,38 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  private void remove(WriteBatch batch, Changes.RemovedRange run) throws RocksDBException {
+  /**
+   * Deletes the reserved runs of forgotten subjects. Mostly, one search shows that none has any.
+   */
+  private void deleteReservedRuns(WriteBatch batch, Changes changes) throws RocksDBException {
+    long[] numbers =
+        changes.kept().forgotten().stream()
+            .mapToLong(subject -> numberIn(changes, subject))
+            .sorted()
+            .toArray();
+    long nextWithRuns = 0;
+    for (long number : numbers) {
+      byte[] from = Rows.numbers(Rows.RESERVED, number);
+      if (number > nextWithRuns) {
+        Row next = db.first(db.rows, from, Rows.after(Rows.RESERVED));
+        nextWithRuns = next == null ? Long.MAX_VALUE : Rows.number(next.key(), 0);
+      }
+      if (number == nextWithRuns) {
+        for (byte[] key : db.keys(db.rows, from, Rows.after(Rows.RESERVED, number))) {
+          batch.delete(key);
+        }
+      }
+    }
+  }
+
+  private void remove(WriteBatch batch, Changes.RemovedRange run, SubjectState state)
+      throws RocksDBException {
     if (run.messages() >= MIN_RANGE_MESSAGES) {
       deleteMessages(batch, run.subjectNumber(), run.fromId(), run.toId());
+    } else if (run.messages() > run.toId() - run.fromId()) { // no gaps
+      for (long id = run.fromId(); id <= run.toId(); id++) {
+        batch.delete(db.messages, Rows.messageKey(run.subjectNumber(), id));
+      }
     } else if (run.messages() > 0) {
       deleteEach(batch, db.messages, Rows.MESSAGE, run);
     }
@@ -327,7 +386,7 @@ public final class RocksShardStore implements AutoCloseable {
       batch.deleteRange(
           Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.fromId()),
           Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.toId() + 1));
-    } else {
+    } else if (state.kept().publishedBytes() >= Changes.SizeMark.BYTES || run.messages() == 0) {
       deleteEach(batch, db.rows, Rows.SIZE_MARK, run);
     }
   }
@@ -445,10 +504,16 @@ public final class RocksShardStore implements AutoCloseable {
   }
 
   Subject name(long number) {
-    byte[] name = db.get(Rows.numbers(Rows.NAME, number));
+    Subject name = nameIfKnown(number);
     if (name == null) {
       throw db.problem("has no name for subject " + number);
     }
-    return Subject.accepted(new String(name, StandardCharsets.UTF_8));
+    return name;
+  }
+
+  /** Returns the subject that has a number; null if it was forgotten. */
+  @Nullable Subject nameIfKnown(long number) {
+    byte[] name = db.get(Rows.numbers(Rows.NAME, number));
+    return name == null ? null : Subject.accepted(new String(name, StandardCharsets.UTF_8));
   }
 }

@@ -12,7 +12,10 @@ import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.KeyState;
 import org.raftbroker.storage.OriginState;
+import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.ShardView.ExpiringKeys;
+import org.raftbroker.storage.ShardView.ExpiringMessage;
 import org.raftbroker.storage.SubjectState;
 
 /** The state of a shard as the next entry finds it. Only used on the apply thread. */
@@ -49,7 +52,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
         row -> {
           long number = Rows.number(row.key(), 1);
           return new ExpiringMessage(
-              names.computeIfAbsent(number, store::name),
+              names.computeIfAbsent(number, store::nameIfKnown),
               number,
               Rows.number(row.key(), 2),
               Rows.number(row.key(), 0),

@@ -51,15 +51,21 @@ import org.raftbroker.storage.VersionedMap;
  * H                                    from where on the journal is complete
  * Q name                               group
  * U epoch subject                      cursor of a group, unless a delta has a newer one
- * W logIndex                           delta: the cursors that an entry changed: {@link CursorRows}
+ * W logIndex                           delta: the cursors that an entry changed: {@link DeltaRows}
+ * d epoch subject                      bucket and time of a subject with pending work, unless a delta has newer ones
+ * w logIndex                           delta: the pending work that an entry changed
+ * i epoch bucket dueAt subject         (empty) the index of pending work: {@link PendingRows}
+ * s epoch session                      generation of a worker that may hold leases
+ * r epoch subject 0 id                 frame of a dead letter that was resent and is not settled
  * Y epoch subject 0 id                 why the last attempt of an unsettled message failed
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               its body and headers
+ * p                                    retention policies, and the floors of forgotten subjects
  * Z                                    what is deleted but not compacted yet: {@link Garbage}
  * </pre>
  */
 final class Rows {
-  static final int FORMAT = 10;
+  static final int FORMAT = 11;
 
   static final byte[] MESSAGES_FAMILY = "messages".getBytes(StandardCharsets.UTF_8);
 
@@ -86,6 +92,12 @@ final class Rows {
   static final byte REASON = 'Y';
   static final byte DEAD_LETTER = 'E';
   static final byte DEAD_CONTENT = 'F';
+  static final byte PENDING = 'd';
+  static final byte PENDING_DELTA = 'w';
+  static final byte DUE = 'i';
+  static final byte WORKER = 's';
+  static final byte RESENT = 'r';
+  static final byte RETENTION = 'p';
   static final byte GARBAGE = 'Z';
 
   private Rows() {}
@@ -167,18 +179,20 @@ final class Rows {
   }
 
   static byte[] subjectValue(SubjectState state) {
-    return ByteBuffer.allocate(116)
+    return ByteBuffer.allocate(132)
         .putLong(state.number())
         .putLong(state.createdAtMillis())
         .putLong(state.head().id())
         .putLong(state.head().messageId())
         .putInt(state.head().checksum())
         .putLong(state.head().reservedFrom())
+        .putLong(state.head().millis())
         .putLong(state.stored().messages())
         .putLong(state.stored().bytes())
         .putLong(state.archived().id())
         .putLong(state.archived().messages())
         .putLong(state.archived().bytes())
+        .putLong(state.archived().changedIndex())
         .putLong(state.kept().firstId())
         .putLong(state.kept().messages())
         .putLong(state.kept().removedId())
@@ -191,9 +205,9 @@ final class Rows {
     return new SubjectState(
         in.getLong(),
         in.getLong(),
-        new Head(in.getLong(), in.getLong(), in.getInt(), in.getLong()),
+        new Head(in.getLong(), in.getLong(), in.getInt(), in.getLong(), in.getLong()),
         new Stored(in.getLong(), in.getLong()),
-        new Archived(in.getLong(), in.getLong(), in.getLong()),
+        new Archived(in.getLong(), in.getLong(), in.getLong(), in.getLong()),
         new Kept(in.getLong(), in.getLong(), in.getLong(), in.getLong()));
   }
 

@@ -53,12 +53,17 @@ record SubjectRows(Database db, RecentSubjects recent) {
       return state;
     }
     for (byte[] frame = frameAfter(state); frame != null; frame = frameAfter(state)) {
-      state = state.withMessage(state.lastId() + 1, MessageFrame.checksum(frame), frame.length);
+      state =
+          state.withMessage(
+              state.lastId() + 1,
+              MessageFrame.checksum(frame),
+              frame.length,
+              MessageFrame.publishedAtMillis(frame));
     }
     // If some of these messages were removed meanwhile, the row was written, too.
     return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
         ? state
-        : Objects.requireNonNull(get(subject), "a subject with ids keeps its row");
+        : Objects.requireNonNullElse(get(subject), state); // it may just have been forgotten
   }
 
   private byte @Nullable [] frameAfter(SubjectState state) {

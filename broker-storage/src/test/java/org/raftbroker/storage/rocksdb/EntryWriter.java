@@ -153,7 +153,7 @@ final class EntryWriter {
             archive,
             backlog,
             archived,
-            Changes.Retention.NONE,
+            Changes.Kept.NONE,
             null,
             GroupChanges.NONE));
     return messages.stream().map(StoredMessage::id).toList();

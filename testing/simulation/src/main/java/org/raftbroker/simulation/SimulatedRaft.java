@@ -240,6 +240,7 @@ final class SimulatedRaft {
         Violation.unless(
             outcomes.get(done).equals(applied.outcomes()), "replicas differ", node.id, done + 1);
         listener.onApplied(shard, applied.changes().messages());
+        listener.onChanged(shard, applied.changes());
       }
       while (!awaited.isEmpty() && awaited.firstKey() <= index) {
         requireNonNull(awaited.remove(awaited.firstKey())).complete(null);

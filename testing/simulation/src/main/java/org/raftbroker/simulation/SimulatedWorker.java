@@ -244,6 +244,7 @@ final class SimulatedWorker {
                                             engine.process.main,
                                             stated,
                                             group.id(),
+                                            false,
                                             this);
                                     relay.start();
                                     pass();

@@ -3,6 +3,7 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.LinkedHashSet;
+import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -36,6 +37,15 @@ final class AttachedWorker {
    */
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+  /** Whether the log knows that it may hold leases. */
+  enum Registration {
+    NONE,
+    PROPOSED,
+    DONE
+  }
+
+  Registration registration;
+
   private final Attach attach;
 
   // Null once it is closed. Its batches may outlive the link by hours, but the link's call must
@@ -57,17 +67,29 @@ final class AttachedWorker {
   private int messages;
   // It was told of work and has not answered yet.
   private boolean isAsked;
+  private int stuckHandlers;
+  private long heardNanos;
+  // Its last ping: when it arrived, and the time on its sender's clock.
+  private long pingedNanos;
+  private OptionalLong ping = OptionalLong.empty();
+  // The number of its last isolation, and whether its node has confirmed that one.
+  private int isolations;
+  private boolean isolated;
+  private boolean isolationIsConfirmed;
+  private boolean holdsSuspect;
 
-  AttachedWorker(Attach attach, Consumer<DispatchResponse> link) {
+  AttachedWorker(Attach attach, Consumer<DispatchResponse> link, long nowNanos) {
     this.attach = attach.toBuilder().setWorker(attach.getWorker().toBuilder().clearHeld()).build();
     this.link = link;
+    this.heardNanos = nowNanos;
+    this.registration = attach.getDurable() ? Registration.DONE : Registration.NONE;
   }
 
   long session() {
     return worker().getSession();
   }
 
-  private Worker worker() {
+  Worker worker() {
     return attach.getWorker();
   }
 
@@ -77,8 +99,31 @@ final class AttachedWorker {
 
   /** Returns whether it has attached after another link of the same session. */
   boolean succeeds(AttachedWorker other) {
-    int streams = Integer.compare(worker().getReconnects(), other.worker().getReconnects());
-    return streams > 0 || (streams == 0 && attach.getAttempt() > other.attach.getAttempt());
+    return generation() > other.generation();
+  }
+
+  /** Returns a number that rises with each link of its session. */
+  long generation() {
+    return (long) worker().getReconnects() << Integer.SIZE | attach.getAttempt();
+  }
+
+  /** Returns whether its leases are in the log, so that they do not depend on its link. */
+  boolean isDurable() {
+    return attach.getDurable();
+  }
+
+  /** Returns whether it has been out of contact for so long that it loses its leases. */
+  boolean hasTimedOut(long nowNanos) {
+    return nowNanos - heardNanos > LeaderTerm.SESSION_NANOS;
+  }
+
+  /** Does not count a time in which this node could not hear it. */
+  void excuse(long pausedNanos) {
+    heardNanos += pausedNanos;
+  }
+
+  int messages() {
+    return messages;
   }
 
   Set<Long> tokens() {
@@ -90,16 +135,62 @@ final class AttachedWorker {
   }
 
   private boolean accepts() {
-    return !isClosed() && !draining && unreadBytes < MAX_UNREAD_BYTES && messages < MAX_MESSAGES;
+    return !isClosed()
+        && registration == Registration.DONE
+        && !draining
+        && unreadBytes < MAX_UNREAD_BYTES
+        && messages < MAX_MESSAGES;
   }
 
   boolean hasRoom() {
-    return accepts()
-        && (attach.getBorrows() ? lent > 0 : tokens.size() < worker().getConcurrency());
+    return accepts() && !isolated && (attach.getBorrows() ? lent > 0 : tokens.size() < handlers());
+  }
+
+  private int handlers() {
+    return worker().getConcurrency() - stuckHandlers;
+  }
+
+  /** Returns whether it will have room for a suspect once it has settled what it holds. */
+  boolean mayBeIsolated() {
+    return accepts() && (messages == 0 ? tokens.size() : 0) < handlers();
+  }
+
+  /** Stops new batches, also those of other shards. */
+  void isolate() {
+    isolated = true;
+    isolationIsConfirmed = false;
+    frame().setIsolation(++isolations);
+  }
+
+  /** Returns whether it was isolated, and may now receive batches again. */
+  boolean endIsolation() {
+    boolean ends = isolated && !(holdsSuspect && messages > 0);
+    if (ends) {
+      isolated = false;
+      holdsSuspect = false;
+      frame().setIsolation(0);
+    }
+    return ends;
+  }
+
+  boolean isIsolated() {
+    return isolated;
+  }
+
+  /** Returns whether it is isolated and holds nothing, in any shard. */
+  boolean isAlone() {
+    return isolated && isolationIsConfirmed && messages == 0 && mayBeIsolated();
   }
 
   /** Records everything of a request but its settlements. */
-  void received(DispatchRequest request) {
+  void received(DispatchRequest request, long nowNanos) {
+    heardNanos = nowNanos;
+    if (request.hasPingNanos()) {
+      ping = OptionalLong.of(request.getPingNanos());
+      pingedNanos = nowNanos;
+    }
+    stuckHandlers = request.hasStuckHandlers() ? request.getStuckHandlers() : stuckHandlers;
+    isolationIsConfirmed |= request.getIsolated() == isolations;
     unreadBytes -= request.getReadBytes();
     lent += request.getLent();
     isAsked &= !request.hasLent();
@@ -127,11 +218,22 @@ final class AttachedWorker {
         : unreadBytes;
   }
 
-  void send(DispatchedBatch content, long nowNanos) {
+  /** Counts a batch that {@link #send} will send. */
+  void expect(DispatchedBatch content, long nowNanos) {
     sentNanos = nowNanos;
-    frame().addBatches(content);
     unreadBytes += content.getSerializedSize();
-    lent -= attach.getBorrows() ? 1 : 0;
+    lent = Math.max(0, lent - 1);
+    holdsSuspect = content.getAlone();
+  }
+
+  /** Takes back {@link #expect} for a batch that will not be sent. */
+  void abandon(DispatchedBatch content) {
+    unreadBytes -= content.getSerializedSize();
+    lent += attach.getBorrows() ? 1 : 0;
+  }
+
+  void send(DispatchedBatch content) {
+    frame().addBatches(content);
   }
 
   /** Frees the slot of a batch. */
@@ -157,7 +259,7 @@ final class AttachedWorker {
    * asked before.
    */
   boolean offerWork() {
-    if (!attach.getBorrows() || knowsOfWork || !accepts()) {
+    if (!attach.getBorrows() || knowsOfWork || isolated || !accepts()) {
       return false;
     }
     knowsOfWork = true;
@@ -187,8 +289,12 @@ final class AttachedWorker {
     }
   }
 
-  /** Sends what has accumulated, as one frame. */
-  void flush() {
+  /**
+   * Sends what has accumulated, as one frame.
+   *
+   * @param heldUntilNanos until when no other leader gives its batches away
+   */
+  void flush(long heldUntilNanos) {
     while (!unanswered.isEmpty() && unanswered.element().all.isDone()) {
       frame().addAllSettleStatuses(unanswered.remove().all.join());
     }
@@ -197,6 +303,11 @@ final class AttachedWorker {
       frame().setLeft(true);
     }
     if (frame != null && link != null) {
+      if (ping.isPresent()) {
+        // The ping was sent before it arrived, so its sender errs on the safe side.
+        long heldNanos = Math.min(heldUntilNanos - pingedNanos, Link.HELD_NANOS);
+        frame.setHeldUntilNanos(ping.getAsLong() + heldNanos);
+      }
       link.accept(frame.build());
     }
     frame = null;

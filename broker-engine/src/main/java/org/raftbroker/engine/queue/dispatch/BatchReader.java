@@ -1,7 +1,11 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -31,17 +35,21 @@ final class BatchReader {
   /** For how long a subject rests after its messages could not be read. */
   private static final long PAUSE_MILLIS = 500;
 
+  /** After so many leases without a settlement, a message goes to a worker that holds no other. */
+  private static final int SUSPICIONS_TO_ISOLATE = 2;
+
+  /** The read-ahead of a group with many subjects: one small message that must wait for others. */
+  private static final int MIN_AHEAD_BYTES = 512;
+
   private final LeaderTerm term;
   private final Cursors cursors;
   private final SubjectScheduler scheduler;
-  private final MemoryLimits limits;
   private int reads;
 
-  BatchReader(LeaderTerm term, Cursors cursors, SubjectScheduler scheduler, MemoryLimits limits) {
+  BatchReader(LeaderTerm term, Cursors cursors, SubjectScheduler scheduler) {
     this.term = term;
     this.cursors = cursors;
     this.scheduler = scheduler;
-    this.limits = limits;
   }
 
   boolean isFull() {
@@ -55,14 +63,25 @@ final class BatchReader {
   /**
    * Returns the messages of the next batch, which have consecutive ids; empty if there is none now.
    */
-  List<StoredMessage> read(SubjectQueue queue, long nowMillis) {
-    List<StoredMessage> batch = nextBatch(queue, nowMillis);
-    queue.spendCredit(Math.max(1, batch.size()));
-    queue.ahead.trimTo(mayReadAhead() ? ReadAhead.MAX_BYTES : 0);
+  List<StoredMessage> read(SubjectQueue queue, int maxSize, long nowMillis) {
+    List<StoredMessage> batch = nextBatch(queue, maxSize, nowMillis);
+    StoredMessage following = queue.ahead.first();
+    if (following != null
+        && !batch.isEmpty()
+        && following.id() == batch.get(0).id() + batch.size()) {
+      queue.learnSince(sinceMillis(following, nowMillis));
+    }
+    queue.ahead.trimTo(scheduler.mayReadAhead() ? ReadAhead.MAX_BYTES : MIN_AHEAD_BYTES);
     return batch;
   }
 
-  private List<StoredMessage> nextBatch(SubjectQueue queue, long nowMillis) {
+  /** Returns whether a message must go to a worker that holds no other. */
+  static boolean needsIsolation(SubjectQueue queue, long id) {
+    return queue.cursor.isSuspect(id)
+        && requireNonNull(queue.cursor.unsettled(id)).suspicions() >= SUSPICIONS_TO_ISOLATE;
+  }
+
+  private List<StoredMessage> nextBatch(SubjectQueue queue, int maxSize, long nowMillis) {
     SubjectQueue.Next next = queue.isBlocked() ? null : queue.next(nowMillis);
     if (next == null || next.dueMillis() > nowMillis) {
       return List.of();
@@ -79,20 +98,24 @@ final class BatchReader {
           });
       return List.of();
     }
-    if (!queue.ahead.isEmpty()) {
-      queue.ahead.dropBefore(term.reader.firstId(queue.subject)); // purged since they were read
+    if (queue.isRemoved(next.id())) {
+      skip(queue, next.id(), queue.firstKeptId() - 1);
+      return List.of();
     }
     StoredMessage first = message(queue, next.id());
     if (first == null) {
       load(queue, next.id());
       return List.of();
     }
-    return isDeliverable(queue, first, nowMillis) ? batchFrom(queue, first, nowMillis) : List.of();
+    return isDeliverable(queue, first, nowMillis)
+        ? batchFrom(queue, first, queue.cursor.isSuspect(first.id()) ? 1 : maxSize, nowMillis)
+        : List.of();
   }
 
   /** Returns a message from memory or the store, and reads ahead if many small ones follow. */
   private @Nullable StoredMessage message(SubjectQueue queue, long id) {
-    StoredMessage known = queue.ahead.take(id);
+    StoredMessage resent = resent(queue, id);
+    StoredMessage known = resent != null ? resent : queue.ahead.take(id);
     if (known != null) {
       return known;
     }
@@ -101,44 +124,63 @@ final class BatchReader {
         && queue.head() - id >= WORTH_A_SCAN
         && read.frame().length <= ReadAhead.MAX_BYTES / WORTH_A_SCAN
         && queue.ahead.isEmpty()
-        && mayReadAhead()) {
+        && scheduler.mayReadAhead()) {
       queue.ahead.replace(
           term.reader.stored(queue.subject, id + 1, ReadAhead.frameBytesLike(read)));
     }
     return read;
   }
 
-  /**
-   * Returns whether the group has so few subjects that they stay in memory, with their messages.
-   */
-  private boolean mayReadAhead() {
-    return scheduler.size() <= limits.subjectsReadingAhead();
+  private @Nullable StoredMessage resent(SubjectQueue queue, long id) {
+    return queue.cursor.mayBeResent(id)
+        ? term.reader.resent(cursors.group(), queue.subject, id, id)
+        : null;
+  }
+
+  /** Reads one message, also from the archive; empty if it has expired or was removed. */
+  CompletableFuture<Optional<StoredMessage>> readOne(SubjectQueue queue, long id) {
+    StoredMessage resent = resent(queue, id);
+    return resent != null
+        ? completedFuture(Optional.of(resent))
+        : term.shard
+            .readHere(queue.subject, id, 1)
+            .thenApply(
+                read -> read.messages().stream().filter(found -> found.id() == id).findFirst());
   }
 
   private boolean isDeliverable(SubjectQueue queue, StoredMessage first, long nowMillis) {
     long deliverAtMillis = MessageFrame.deliverAtMillis(first.frame());
-    boolean isExpired = first.isExpiredAt(nowMillis);
-    if (isExpired && !term.mayBeHeld(first)) {
+    long sinceMillis = sinceMillis(first, nowMillis);
+    if (first.isExpiredAt(nowMillis)) {
       skip(queue, first.id(), first.id());
-    } else if (!isExpired && deliverAtMillis > nowMillis) {
-      queue.delay(first.id(), deliverAtMillis);
-      // Only this queue knows the delays. If it were dropped before it has passed them all, the
-      // next
-      // one would begin again, and later messages might never have their turn.
-      scheduler.resume(queue);
-    } else if (term.mayBeHeld(first)) {
-      scheduler.postpone(queue);
+    } else if (deliverAtMillis > nowMillis) {
+      queue.delay(first.id(), beforeExpiry(deliverAtMillis, first.expiresAtMillis()));
+    } else if (queue.learnSince(sinceMillis) && scheduler.hasOlderWork(queue, sinceMillis)) {
+      queue.ahead.putBack(first);
+    } else if (cursors.group().isOrdered() && queue.awaitCommit()) {
+      // The next leader would refuse a lease that follows a skip which it does not have.
+      queue.ahead.putBack(first);
     } else {
       return true;
     }
     return false;
   }
 
-  private List<StoredMessage> batchFrom(SubjectQueue queue, StoredMessage first, long nowMillis) {
+  private static long sinceMillis(StoredMessage message, long nowMillis) {
+    return Math.min(MessageFrame.publishedAtMillis(message.frame()), nowMillis);
+  }
+
+  /** Returns when to look at a message again: an expiry frees its subject at once. */
+  static long beforeExpiry(long dueMillis, long expiresAtMillis) {
+    return expiresAtMillis == 0 ? dueMillis : Math.min(dueMillis, expiresAtMillis);
+  }
+
+  private List<StoredMessage> batchFrom(
+      SubjectQueue queue, StoredMessage first, int maxSize, long nowMillis) {
     List<StoredMessage> batch = new ArrayList<>(List.of(first));
     int bytes = first.frame().length;
     for (long id = first.id() + 1;
-        batch.size() < maxBatchSize() && queue.isFree(id) && queue.dueMillis(id) <= nowMillis;
+        batch.size() < maxSize && queue.isFree(id) && queue.dueMillis(id) <= nowMillis;
         id++) {
       StoredMessage message = message(queue, id);
       if (message == null
@@ -153,15 +195,12 @@ final class BatchReader {
     return batch;
   }
 
-  private int maxBatchSize() {
-    return cursors.group().settings().getMaxBatchSize();
-  }
-
   /** Finds out whether an id that the store lacks is in the archive, or begins a gap. */
   private void load(SubjectQueue queue, long id) {
-    int batchBytes = 1 + USUAL_BYTES * (maxBatchSize() - 1);
+    int batchBytes = 1 + USUAL_BYTES * (cursors.group().settings().getMaxBatchSize() - 1);
     int maxBytes =
-        Math.min(MAX_BATCH_BYTES, batchBytes + (mayReadAhead() ? ReadAhead.MAX_BYTES : 0));
+        Math.min(
+            MAX_BATCH_BYTES, batchBytes + (scheduler.mayReadAhead() ? ReadAhead.MAX_BYTES : 0));
     await(
         queue,
         id,
@@ -169,10 +208,6 @@ final class BatchReader {
         read -> {
           long foundId =
               read.messages().isEmpty() ? read.completeTo() + 1 : read.messages().get(0).id();
-          if (foundId > id && mayBeHeldThoughRemoved(queue, id)) {
-            scheduler.postpone(queue);
-            return;
-          }
           skip(queue, id, foundId - 1);
           if (!read.messages().isEmpty()) {
             queue.ahead.replace(read.messages());
@@ -182,17 +217,7 @@ final class BatchReader {
         });
   }
 
-  /**
-   * Returns whether a skip could let the next message overtake one that a worker of the previous
-   * leader still processes.
-   */
-  private boolean mayBeHeldThoughRemoved(SubjectQueue queue, long id) {
-    return term.isNew()
-        && cursors.group().isOrdered()
-        && !term.reader.isReserved(queue.subject, id);
-  }
-
-  /** Blocks a subject until a read is complete, and then lets it continue its turn. */
+  /** Blocks a subject until a read is complete, and then puts it in line again. */
   private <T> void await(SubjectQueue queue, long id, CompletableFuture<T> read, Consumer<T> then) {
     queue.block();
     reads++;
@@ -210,14 +235,17 @@ final class BatchReader {
           } else {
             then.accept(result);
           }
-          scheduler.resume(queue);
           cursors.changed(queue);
         });
   }
 
   private void skip(SubjectQueue queue, long fromId, long toId) {
-    if (toId >= fromId) {
-      cursors.advance(queue, Step.skip(queue.subject, fromId, toId), applied -> {});
+    // Asks the store, because the queue may not know of a resent dead letter yet.
+    StoredMessage resent =
+        toId < fromId ? null : term.reader.resent(cursors.group(), queue.subject, fromId, toId);
+    long lastId = resent == null ? toId : resent.id() - 1;
+    if (lastId >= fromId) {
+      cursors.advance(queue, Step.skip(queue.subject, fromId, lastId), applied -> {});
     }
   }
 }

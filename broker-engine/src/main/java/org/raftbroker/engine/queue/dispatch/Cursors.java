@@ -1,5 +1,6 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.raftbroker.group.Cursor;
@@ -15,19 +16,26 @@ import org.raftbroker.message.Subject;
  */
 final class Cursors {
   private final LeaderTerm term;
-  private final SubjectScheduler scheduler;
   private final Proposer proposer;
   private final Runnable wake;
+  final SubjectScheduler scheduler;
+  private Consumer<SubjectQueue> revoke = queue -> {};
   private Group group;
   private boolean closed;
 
-  Cursors(
-      LeaderTerm term, Group group, SubjectScheduler scheduler, Proposer proposer, Runnable wake) {
+  Cursors(LeaderTerm term, Group group, MemoryBudget memory, Proposer proposer, Runnable wake) {
     this.term = term;
     this.group = group;
-    this.scheduler = scheduler;
     this.proposer = proposer;
     this.wake = wake;
+    this.scheduler =
+        new SubjectScheduler(
+            group, term.reader, memory, (queue, step) -> propose(queue, step, result -> {}));
+  }
+
+  /** Sets what happens to the leases of a queue that is dropped while it has some. */
+  void onDropped(Consumer<SubjectQueue> action) {
+    revoke = action;
   }
 
   Group group() {
@@ -41,21 +49,29 @@ final class Cursors {
   /** Expects from now on that the log rejects steps, because the group has changed. */
   void close() {
     closed = true;
+    scheduler.close();
+  }
+
+  /** Proposes the next steps without waiting for more. */
+  void hurry() {
+    proposer.hurry();
   }
 
   boolean isClosed() {
     return closed;
   }
 
-  /**
-   * Passes a subject that a worker claims to an action, unless it is too large to stay in memory.
-   */
+  /** Passes a subject that a worker claims to an action. */
   void claim(Subject name, Consumer<SubjectQueue> action) {
-    SubjectQueue subject = scheduler.load(name);
-    if (scheduler.mayBeClaimed(subject)) {
-      action.accept(subject);
-    }
+    SubjectQueue subject = scheduler.load(name, term.millis());
+    action.accept(subject);
     changed(subject);
+  }
+
+  /** Drops what memory has of a subject, because the store has moved its cursor. */
+  void discard(Subject name) {
+    Optional.ofNullable(scheduler.discard(name)).ifPresent(revoke);
+    wake.run();
   }
 
   /** Records that a subject may have work again, or none. */
@@ -75,49 +91,53 @@ final class Cursors {
         subject,
         step,
         result -> {
-          if (!result.isApplied() && !closed) {
-            throw new IllegalStateException(
-                "the log rejected step %s of group %s in %s at id %s"
-                    .formatted(step.kind(), group.name(), step.subject(), step.id()));
+          if (!result.isApplied() && !closed && !subject.isDropped()) {
+            if (step.kind() != Step.Kind.SKIP) {
+              throw new IllegalStateException(
+                  "the log rejected step %s of group %s in %s at id %s"
+                      .formatted(step.kind(), group.name(), step.subject(), step.id()));
+            }
+            discard(subject.subject); // the log has found the group's start by itself
           }
           then.accept(result.isApplied());
         });
   }
 
-  /**
-   * Proposes a step of an administrator.
-   *
-   * @param revoke receives the subject as it was before a seek
-   */
-  CompletableFuture<StepResult> administer(Step step, Consumer<SubjectQueue> revoke) {
+  /** Proposes a step of an administrator. */
+  CompletableFuture<StepResult> administer(Step step) {
     CompletableFuture<StepResult> committed = new CompletableFuture<>();
-    SubjectQueue before = scheduler.load(step.subject());
+    SubjectQueue before = scheduler.load(step.subject(), term.millis());
     proposer.hurry();
     if (step.kind() == Step.Kind.SEEK) {
-      Cursor sought = Cursor.decode(null);
+      Cursor sought = Cursor.decode(before.cursor.encode());
       sought.apply(group, step);
-      SubjectQueue after = scheduler.replace(before, sought);
-      after.block();
+      SubjectQueue after = scheduler.replace(before, sought, term.millis());
       revoke.accept(before);
-      propose(
-          after,
-          step,
-          result -> {
-            after.unblock();
-            committed.complete(result);
-          });
-    } else {
-      propose(
-          before,
-          step,
-          result -> {
-            if (result.isApplied()) {
-              before.cursor.apply(group, step);
-            }
-            committed.complete(result);
-          });
+      propose(after, step, committed::complete);
+      after.awaitCommit();
+      return committed;
     }
+    propose(
+        before,
+        step,
+        result -> {
+          if (result.isApplied()) {
+            catchUp(step, result);
+          }
+          committed.complete(result);
+        });
     return committed;
+  }
+
+  /** Repeats a {@code DROP} or a {@code RESEND} in memory, once the log has found its letter. */
+  private void catchUp(Step step, StepResult result) {
+    SubjectQueue queue = scheduler.load(step.subject(), term.millis());
+    if (step.kind() == Step.Kind.DROP) {
+      queue.cursor.apply(group, step);
+    } else if (result.resentId() != step.id() || queue.cursor.isStoppedBy(step.id())) {
+      queue.cursor.resend(result.resentId());
+    }
+    changed(queue);
   }
 
   private void propose(SubjectQueue subject, Step step, Consumer<StepResult> committed) {

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.peer.Attach;
@@ -16,6 +17,8 @@ import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.storage.GroupChanges.Wakeup;
+import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -23,13 +26,14 @@ import org.raftbroker.time.Scheduler;
  * the store. Public methods are for any thread and never block.
  */
 public final class Dispatcher {
-  /** A term should begin soon after the election, because its grace period starts then. */
+  /** A term should begin soon after the election, because its wait for workers starts then. */
   private static final Duration LEADERSHIP_PERIOD = Duration.ofMillis(500);
 
   private final ReplicatedShard shard;
   private final InstantSource clock;
   private final long heapBytes;
-  private final BacklogCounter counter;
+  private final BacklogAges ages;
+  private final Scheduler reads;
   private final Scheduler thread;
 
   // Those of the current or last term. Only written on the thread.
@@ -39,20 +43,21 @@ public final class Dispatcher {
    * Starts nothing yet.
    *
    * @param clock the time of the cluster, for delays
-   * @param scheduler for long counts, and the parent of its own thread
+   * @param scheduler for long reads, and the parent of its own thread
    * @param heapBytes about how much the subjects and leases of all groups take together
    */
   Dispatcher(ReplicatedShard shard, InstantSource clock, Scheduler scheduler, long heapBytes) {
     this.shard = shard;
     this.clock = clock;
     this.heapBytes = heapBytes;
-    this.counter = new BacklogCounter(shard, clock, scheduler);
+    this.ages = new BacklogAges(shard, clock, scheduler);
+    this.reads = scheduler;
     this.thread = scheduler.fork("dispatch-" + shard.number(), 1);
   }
 
   void start() {
     thread.every(Duration.ZERO, LEADERSHIP_PERIOD, this::current);
-    counter.start();
+    ages.start();
   }
 
   /** Ends all links, and then the thread. */
@@ -66,11 +71,11 @@ public final class Dispatcher {
         });
   }
 
-  /** Reports that the store has new messages. */
-  void onApplied() {
+  /** Reports what a log entry has published or removed. */
+  void onApplied(List<Wakeup> wakeups) {
     GroupQueues served = queues;
     if (served != null) {
-      served.onApplied();
+      served.onApplied(wakeups);
     }
   }
 
@@ -78,7 +83,7 @@ public final class Dispatcher {
    * Connects a worker. Its link ends with a refusal if this node does not lead, or stops leading.
    */
   public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
-    WorkerLink link = new WorkerLink(new AttachedWorker(attach, frames));
+    WorkerLink link = new WorkerLink(new AttachedWorker(attach, frames, thread.nanoTime()));
     whileLeading(served -> link.attach(served, attach), link.worker::close);
     return link;
   }
@@ -89,7 +94,7 @@ public final class Dispatcher {
   public CompletableFuture<GroupResponse> ask(GroupRequest request) {
     CompletableFuture<GroupResponse> response = new CompletableFuture<>();
     whileLeading(
-        served -> new GroupRequests(served, counter).handle(request, response),
+        served -> new GroupRequests(served, ages, reads).handle(request, response),
         response::completeExceptionally);
     return response.exceptionally(
         failure ->
@@ -98,21 +103,25 @@ public final class Dispatcher {
                 .build());
   }
 
-  /** Returns the groups as last counted; none unless this node leads. */
+  /** Returns the groups as of the last tick; none unless this node leads. */
   public List<GroupState> states() {
     GroupQueues served = queues;
     Map<String, GroupState> inMemory = served == null ? Map.of() : served.states();
-    return shard.leads()
-        ? counter.states().stream()
-            .map(
-                counted ->
-                    counted.toBuilder()
-                        .mergeFrom(
-                            inMemory.getOrDefault(
-                                counted.getGroup().getName(), GroupState.getDefaultInstance()))
-                        .build())
-            .toList()
-        : List.of();
+    try {
+      return (shard.leads() ? shard.reader().groups("", Integer.MAX_VALUE) : List.<Group>of())
+          .stream()
+              .map(
+                  group ->
+                      inMemory
+                          .getOrDefault(group.name(), GroupState.getDefaultInstance())
+                          .toBuilder()
+                          .setGroup(group.toProto())
+                          .setOldest(ages.last(group))
+                          .build())
+              .toList();
+    } catch (StoreException e) {
+      return List.of(); // the replica has just stopped, and has reported why
+    }
   }
 
   private void whileLeading(Consumer<GroupQueues> task, Consumer<BrokerException> refuse) {
@@ -143,7 +152,7 @@ public final class Dispatcher {
     LeaderTerm term = LeaderTerm.begin(shard, clock, thread);
     GroupQueues next = null;
     if (term != null) {
-      next = new GroupQueues(term, counter, heapBytes);
+      next = new GroupQueues(term, ages, heapBytes);
       term.onEnd(next::close);
     }
     queues = next;

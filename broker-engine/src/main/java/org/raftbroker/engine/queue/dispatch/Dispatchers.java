@@ -3,16 +3,16 @@ package org.raftbroker.engine.queue.dispatch;
 import java.time.InstantSource;
 import java.util.List;
 import org.raftbroker.message.Reason;
-import org.raftbroker.message.StoredMessage;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.storage.Changes;
 import org.raftbroker.time.Scheduler;
 
 /** This node's dispatchers, one for each shard. Any thread; nothing blocks. */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
-  /** Two, so that a long count does not delay all others. */
-  private final Scheduler counting;
+  /** Two, so that a long read does not delay all others. */
+  private final Scheduler reads;
 
   private final List<Dispatcher> byShard;
 
@@ -24,10 +24,10 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
    */
   public Dispatchers(
       List<ReplicatedShard> shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
-    counting = scheduler.fork("backlog-count", 2);
+    reads = scheduler.fork("group-reads", 2);
     byShard =
         shards.stream()
-            .map(shard -> new Dispatcher(shard, clock, counting, heapBytes / shards.size()))
+            .map(shard -> new Dispatcher(shard, clock, reads, heapBytes / shards.size()))
             .toList();
   }
 
@@ -45,25 +45,15 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
   }
 
   @Override
-  public void onApplied(int shard, List<StoredMessage> messages) {
-    if (!messages.isEmpty()) {
-      byShard.get(shard).onApplied();
+  public void onChanged(int shard, Changes changes) {
+    if (!changes.groups().wakeups().isEmpty()) {
+      byShard.get(shard).onApplied(changes.groups().wakeups());
     }
-  }
-
-  @Override
-  public void onSkippedAhead(int shard) {
-    // A leader never skips ahead.
-  }
-
-  @Override
-  public void onReplicaChanged(int shard) {
-    // Each dispatcher checks regularly whether this node leads.
   }
 
   @Override
   public void close() {
     byShard.forEach(Dispatcher::close);
-    counting.close();
+    reads.close();
   }
 }

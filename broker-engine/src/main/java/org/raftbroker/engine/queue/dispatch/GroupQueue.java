@@ -1,22 +1,30 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.StoredMessage;
-import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.admin.HeldMessage;
+import org.raftbroker.proto.admin.WorkerDescription;
 import org.raftbroker.proto.peer.DispatchRequest;
-import org.raftbroker.proto.peer.GroupCount;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.SettleStatus;
+import org.raftbroker.storage.GroupChanges.Wakeup;
+import org.raftbroker.storage.SubjectState;
 
 /**
  * One group at the leader of one shard, while it has workers or leases. It brings subjects with
@@ -28,26 +36,28 @@ final class GroupQueue {
 
   private static final int MAX_TURN_BYTES = 4 << 20;
 
-  /**
-   * It outlives its last worker by this time, because a new one would have to scan all subjects.
-   */
+  /** It outlives its last worker by this time, for programs that poll. */
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(60);
 
-  private static final long STATUS_NANOS = TimeUnit.SECONDS.toNanos(1);
+  /** A leader has had time to ask a majority after this. */
+  private static final long CONFIRMATION_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** Most workers, and most of their messages, in a description. */
+  private static final int MAX_DESCRIBED = 1_000;
 
   private final LeaderTerm term;
-  private final MemoryLimits limits;
-  private final BacklogCounter counter;
+  private final BacklogAges ages;
   private final Runnable wake;
   private final SubjectScheduler scheduler;
   private final Proposer proposer;
   private final Cursors cursors;
   private final BatchReader reader;
+  private final Sessions sessions;
   private final Workers workers;
   private final Leases leases;
+  private final Suspects suspects;
   private final long createdNanos;
   private long usedNanos;
-  private long statusNanos;
 
   /**
    * @param serveSoon makes sure that {@link #serve} and {@link #sendFrames} follow
@@ -55,22 +65,23 @@ final class GroupQueue {
   GroupQueue(
       LeaderTerm term,
       Group group,
-      MemoryLimits limits,
-      BacklogCounter counter,
+      MemoryBudget memory,
+      BacklogAges ages,
       Consumer<GroupQueue> serveSoon) {
     this.term = term;
-    this.limits = limits;
-    this.counter = counter;
+    this.ages = ages;
     this.wake = () -> serveSoon.accept(this);
-    this.scheduler = new SubjectScheduler(group, term.reader, limits);
     this.proposer = new Proposer(term, group);
-    this.cursors = new Cursors(term, group, scheduler, proposer, wake);
-    this.reader = new BatchReader(term, cursors, scheduler, limits);
-    this.workers = new Workers(wake);
-    this.leases = new Leases(term, cursors, workers, limits);
+    this.cursors = new Cursors(term, group, memory, proposer, wake);
+    this.scheduler = cursors.scheduler;
+    this.reader = new BatchReader(term, cursors, scheduler);
+    this.sessions = new Sessions(term, group);
+    this.workers = new Workers(term, sessions, wake);
+    this.leases = new Leases(term, cursors, reader, workers);
+    this.suspects = new Suspects(term, cursors, reader, workers, leases);
     this.createdNanos = term.nanos();
     this.usedNanos = createdNanos;
-    this.statusNanos = createdNanos - STATUS_NANOS;
+    cursors.onDropped(leases::revoke);
   }
 
   Group group() {
@@ -83,15 +94,21 @@ final class GroupQueue {
     wake.run();
   }
 
-  /** Records that a subject has messages up to an id. */
-  void published(Subject subject, long id, long nowMillis) {
-    scheduler.published(subject, id, nowMillis);
-    wake.run();
+  /** Records that the messages of a subject have changed. */
+  void wake(Wakeup wakeup, long nowMillis) {
+    SubjectState state = wakeup.state();
+    if (state == null) {
+      cursors.discard(wakeup.key().subject());
+    } else {
+      scheduler.wake(wakeup.key().subject(), wakeup.pending(), state, nowMillis);
+      wake.run();
+    }
   }
 
-  /** Searches all subjects for work, because some publishes were not reported. */
-  void scanAll() {
-    scheduler.scanAll();
+  /** Reads its subjects from the store again, because some changes were not reported. */
+  void refresh() {
+    scheduler.refresh(term.millis());
+    wake.run();
   }
 
   /** Adds a worker, with the leases that it says it holds. */
@@ -99,6 +116,7 @@ final class GroupQueue {
     AttachedWorker previous = workers.add(worker);
     if (!worker.isClosed()) {
       leases.adopt(worker, held, previous);
+      workers.register(worker);
       worker.status(status());
       workers.changed(worker);
     }
@@ -108,12 +126,15 @@ final class GroupQueue {
     if (worker.isClosed()) {
       return;
     }
-    worker.received(request);
+    worker.received(request, term.nanos());
     if (request.getSettlementsCount() > 0) {
-      worker.expect(leases.settle(request.getSettlementsList()));
+      worker.expect(leases.settle(request.getSettlementsList(), false));
     }
     if (request.getLeave()) {
       leases.releaseAll(worker);
+    }
+    if (request.hasPingNanos()) {
+      worker.status(status());
     }
     workers.changed(worker);
   }
@@ -121,12 +142,12 @@ final class GroupQueue {
   /** Applies the settlements of a call, which waits for their results. */
   CompletableFuture<List<SettleStatus>> settle(List<Settlement> settlements) {
     proposer.hurry();
-    return leases.settle(settlements).all;
+    return leases.settle(settlements, true).all;
   }
 
   /** Proposes a step of an administrator. */
   CompletableFuture<StepResult> administer(Step step) {
-    return cursors.administer(step, leases::revoke);
+    return cursors.administer(step);
   }
 
   /** Leases what it can, and proposes the steps that are due. */
@@ -136,13 +157,15 @@ final class GroupQueue {
       return;
     }
     long nowMillis = term.millis();
-    boolean mayLease = !group().settings().getPaused() && term.isConfirmed();
+    boolean mayLease = mayLease();
+    suspects.serve(this::mayLease);
     if (mayLease && !workers.isEmpty()) {
-      boolean hasScanned = scheduler.scanOn(nowMillis);
-      if (takeTurns(nowMillis) || hasScanned) {
+      boolean hasLoaded = !proposer.isFull() && scheduler.load(nowMillis);
+      if (takeTurns(nowMillis) || hasLoaded) {
         wake.run();
       }
     }
+    scheduler.trim();
     if (!proposer.isFull()) {
       leases.storeNextDeadLetter();
     }
@@ -152,27 +175,41 @@ final class GroupQueue {
     proposer.flushIfDue(group().settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight());
   }
 
+  private boolean mayLease() {
+    return sessions.areComplete() && !group().settings().getPaused() && term.isConfirmed();
+  }
+
   void sendFrames() {
     workers.flush();
   }
 
-  /** Returns whether it stopped only to let other groups have their turn. */
+  /** Returns whether more may be possible at once, after other groups have had their turn. */
   private boolean takeTurns(long nowMillis) {
     long roomBytes = workers.transitRoomBytes(term.nanos());
     long bytes = 0;
     for (int turns = 0; turns < MAX_TURNS && bytes < MAX_TURN_BYTES; turns++) {
-      boolean isLimited =
-          bytes >= roomBytes
-              || proposer.isFull()
-              || reader.isFull()
-              || leases.size() >= limits.inFlight();
-      SubjectQueue subject = isLimited || !workers.hasRoom() ? null : scheduler.poll();
-      if (subject == null) {
-        return turns > 0 && scheduler.isScanning();
+      if (bytes >= roomBytes
+          || proposer.isFull()
+          || reader.isFull()
+          || scheduler.isFull()
+          || !workers.hasRoom()) {
+        return false;
       }
-      List<StoredMessage> batch = reader.read(subject, nowMillis);
+      SubjectQueue subject = scheduler.poll();
+      if (subject == null) {
+        return turns > 0 && scheduler.mustLoad(nowMillis);
+      }
+      AttachedWorker worker = workers.first();
+      int maxSize = worker.isDurable() ? 1 : group().settings().getMaxBatchSize();
+      List<StoredMessage> batch = reader.read(subject, maxSize, nowMillis);
+      if (!batch.isEmpty() && BatchReader.needsIsolation(subject, batch.get(0).id())) {
+        suspects.add(subject, batch.get(0).id());
+        scheduler.place(subject, nowMillis);
+        return true;
+      }
       if (!batch.isEmpty()) {
-        bytes += leases.grant(subject, batch, workers.next());
+        bytes += leases.grant(subject, batch, worker);
+        workers.moveToEnd(worker);
       }
       scheduler.place(subject, nowMillis);
     }
@@ -186,17 +223,10 @@ final class GroupQueue {
    */
   boolean tick(long pausedNanos) {
     long nowNanos = term.nanos();
+    workers.tick(pausedNanos);
     leases.expire(pausedNanos);
     proposer.hurry();
     scheduler.tick(term.millis());
-    if (!term.isNew()) {
-      scheduler.resumePostponed();
-    }
-    workers.tick();
-    if (nowNanos - statusNanos >= STATUS_NANOS) {
-      statusNanos = nowNanos;
-      workers.report(status());
-    }
     if (!workers.isEmpty() || !leases.isEmpty() || !proposer.isIdle() || !reader.isIdle()) {
       usedNanos = nowNanos;
     }
@@ -205,32 +235,79 @@ final class GroupQueue {
   }
 
   private GroupStatus status() {
-    Group group = group();
-    GroupCount count = counter.last(group);
-    GroupStatus.Idle idle = scheduler.idle();
-    if (group.settings().getPaused()) {
-      idle = GroupStatus.Idle.PAUSED;
-    } else if (!term.isConfirmed() && term.nanos() - createdNanos > STATUS_NANOS) {
-      idle = GroupStatus.Idle.NO_QUORUM;
-    } else if (idle == GroupStatus.Idle.NOTHING_NEW && count.getStoppedSubjects() > 0) {
-      idle = GroupStatus.Idle.SUBJECTS_STOPPED;
-    }
-    Group stored = term.reader.group(group.name());
+    Group stored = term.reader.group(group().name());
+    Progress progress = stored == null ? Progress.NONE : stored.progress();
     return GroupStatus.newBuilder()
-        .setIdleBecause(idle)
-        .setBacklog(count.getBacklog())
-        .setOldestAgeMillis(count.getOldestAgeMillis())
+        .setIdleBecause(idle(progress))
+        .setBacklog(progress.backlog())
+        .setOldestAgeMillis(ages.last(stored == null ? group() : stored).getAgeMillis())
         .setInFlight(leases.inFlight())
-        .setDeadLetters(stored == null ? 0 : stored.deadLetters())
+        .setDeadLetters(progress.deadLetters())
         .build();
+  }
+
+  private GroupStatus.Idle idle(Progress progress) {
+    if (group().settings().getPaused()) {
+      return GroupStatus.Idle.PAUSED;
+    }
+    if (!term.isConfirmed() && term.nanos() - createdNanos > CONFIRMATION_NANOS) {
+      return GroupStatus.Idle.NO_QUORUM;
+    }
+    if (!sessions.areComplete()) {
+      return GroupStatus.Idle.NEW_LEADER;
+    }
+    if (progress.isSearching()) {
+      return GroupStatus.Idle.SEARCHING;
+    }
+    GroupStatus.Idle idle =
+        progress.backlog() == 0 ? GroupStatus.Idle.NOTHING_NEW : scheduler.idle();
+    return idle == GroupStatus.Idle.NOTHING_NEW && progress.stoppedSubjects() > 0
+        ? GroupStatus.Idle.SUBJECTS_STOPPED
+        : idle;
   }
 
   /** Returns what only memory knows of the group. */
   GroupState state() {
     return GroupState.newBuilder()
         .setInFlight(leases.inFlight())
-        .setSettled(leases.settled())
         .setWorkers(workers.connected())
+        .build();
+  }
+
+  /** Describes its workers by session, with the messages that they have held longest. */
+  Map<Long, WorkerDescription> describeWorkers() {
+    Map<AttachedWorker, List<HeldMessage>> held =
+        leases
+            .held()
+            .filter(batch -> batch.worker != null)
+            .limit(MAX_DESCRIBED)
+            .collect(
+                Collectors.groupingBy(
+                    batch -> requireNonNull(batch.worker),
+                    Collectors.mapping(this::describe, Collectors.toList())));
+    return workers.all().stream()
+        .sorted(Comparator.comparing(worker -> !held.containsKey(worker)))
+        .limit(MAX_DESCRIBED)
+        .collect(
+            Collectors.toMap(
+                AttachedWorker::session,
+                worker ->
+                    WorkerDescription.newBuilder()
+                        .setName(worker.name())
+                        .setConcurrency(worker.worker().getConcurrency())
+                        .setConnected(!worker.isClosed())
+                        .setInFlight(worker.messages())
+                        .addAllHeld(held.getOrDefault(worker, List.of()))
+                        .build()));
+  }
+
+  private HeldMessage describe(HeldBatch batch) {
+    Lease lease = batch.leases.element();
+    return HeldMessage.newBuilder()
+        .setSubject(lease.getSubject())
+        .setId(lease.getId())
+        .setAttempt(lease.getAttempt())
+        .setHeldMillis(TimeUnit.NANOSECONDS.toMillis(term.nanos() - batch.sinceNanos))
         .build();
   }
 
@@ -243,6 +320,6 @@ final class GroupQueue {
   void close(BrokerException reason) {
     cursors.close();
     workers.close(reason);
-    leases.abandon();
+    leases.close();
   }
 }

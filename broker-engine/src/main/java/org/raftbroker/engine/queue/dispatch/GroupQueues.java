@@ -6,17 +6,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.PatternIndex;
+import org.raftbroker.proto.admin.WorkerDescription;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
-import org.raftbroker.storage.JournalPage;
-import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.storage.GroupChanges.Wakeup;
 
 /**
  * The groups that a leader serves in one term. It passes new messages, time and changes of the
@@ -26,24 +27,28 @@ final class GroupQueues {
   /** A tick that is later than this shows that the process or this thread stood still. */
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  private static final int JOURNAL_RANGES = 4096;
+  /**
+   * Most wakeups that wait for the thread: about two megabytes. Beyond them, it reads the store.
+   */
+  private static final int MAX_WAKEUPS = 8_192;
 
   final LeaderTerm term;
 
-  private final BacklogCounter counter;
-  private final MemoryLimits limits;
+  private final BacklogAges ages;
+  private final MemoryBudget memory;
   private final Map<String, GroupQueue> queues = new HashMap<>();
   private final Set<GroupQueue> awake = new LinkedHashSet<>();
-  private final AtomicBoolean readsJournal = new AtomicBoolean();
-  private PatternIndex<GroupQueue> queuesBySubject = new PatternIndex<>();
-  private JournalPosition journalPosition = JournalPosition.at(0);
-  private volatile boolean ticking;
+  // Any thread may read it.
+  private final Map<Long, GroupQueue> queuesByEpoch = new ConcurrentHashMap<>();
+  private final AtomicInteger wakeups = new AtomicInteger();
+  private final AtomicBoolean hasMissedWakeups = new AtomicBoolean();
+  private boolean ticking;
   private volatile Map<String, GroupState> states = Map.of();
 
-  GroupQueues(LeaderTerm term, BacklogCounter counter, long heapBytes) {
+  GroupQueues(LeaderTerm term, BacklogAges ages, long heapBytes) {
     this.term = term;
-    this.counter = counter;
-    this.limits = new MemoryLimits(heapBytes, queues::size);
+    this.ages = ages;
+    this.memory = new MemoryBudget(heapBytes);
   }
 
   /** Returns a group with this id, or throws {@link Reason#GROUP_NOT_FOUND}. */
@@ -60,14 +65,10 @@ final class GroupQueues {
     refresh(group.name(), group);
     GroupQueue queue = queues.get(group.name());
     if (queue == null) {
-      if (queues.isEmpty()) {
-        // Before the first scan, so that it and the journal leave no gap.
-        startTicking();
-        journalPosition = term.reader.journalEnd();
-      }
-      queue = new GroupQueue(term, group, limits, counter, this::wake);
+      startTicking();
+      queue = new GroupQueue(term, group, memory, ages, this::wake);
       queues.put(group.name(), queue);
-      index(queue);
+      queuesByEpoch.put(group.epoch(), queue);
     }
     return queue;
   }
@@ -82,15 +83,10 @@ final class GroupQueues {
     }
   }
 
-  private void index(GroupQueue queue) {
-    queue.group().patterns().forEach(pattern -> queuesBySubject.add(pattern, queue));
-  }
-
   private void remove(GroupQueue queue) {
     queues.remove(queue.group().name());
     queue.close(Refusals.noLeader(term.shard.number(), "the group has changed"));
-    queuesBySubject = new PatternIndex<>();
-    queues.values().forEach(this::index);
+    queuesByEpoch.remove(queue.group().epoch());
   }
 
   /**
@@ -104,6 +100,11 @@ final class GroupQueues {
   GroupState state(Group group) {
     GroupQueue queue = queues.get(group.name());
     return queue == null ? GroupState.getDefaultInstance() : queue.state();
+  }
+
+  Map<Long, WorkerDescription> describeWorkers(Group group) {
+    GroupQueue queue = queues.get(group.name());
+    return queue == null ? Map.of() : queue.describeWorkers();
   }
 
   /** Proposes a change of a group, and returns whether the log has applied it. */
@@ -136,41 +137,40 @@ final class GroupQueues {
     List<GroupQueue> due = List.copyOf(awake);
     awake.clear();
     due.forEach(GroupQueue::serve);
-    // After all reads: as a follower, this node applies messages that the new leader leases at
-    // once.
+    // After all reads: as a follower, this node applies what the next leader does.
     if (term.continues()) {
       due.forEach(GroupQueue::sendFrames);
     }
   }
 
-  /** Reports that the store has new messages. Any thread. */
-  void onApplied() {
-    if (ticking && readsJournal.compareAndSet(false, true)) {
-      term.execute(this::readJournal);
+  /** Reports what a log entry has published or removed. Any thread. */
+  void onApplied(List<Wakeup> all) {
+    List<Wakeup> wanted =
+        all.stream().filter(wakeup -> queuesByEpoch.containsKey(wakeup.key().epoch())).toList();
+    if (wanted.isEmpty()) {
+      return;
+    }
+    // Only a wakeup tells that a subject is forgotten, and those come no faster than the log.
+    if (wakeups.get() < MAX_WAKEUPS || wanted.stream().anyMatch(wakeup -> wakeup.state() == null)) {
+      wakeups.addAndGet(wanted.size());
+      term.execute(() -> wake(wanted));
+    } else if (hasMissedWakeups.compareAndSet(false, true)) {
+      term.execute(
+          () -> {
+            hasMissedWakeups.set(false);
+            queues.values().forEach(GroupQueue::refresh);
+          });
     }
   }
 
-  /** Reports to the queues what was published since the last call. */
-  private void readJournal() {
-    readsJournal.set(false);
-    if (queues.isEmpty()) {
-      return;
-    }
-    JournalPosition end = term.reader.journalEnd();
-    JournalPage page = term.reader.journal(journalPosition, subject -> true, JOURNAL_RANGES);
-    if (page == null) {
-      journalPosition = end;
-      queues.values().forEach(GroupQueue::scanAll);
-      return;
-    }
+  private void wake(List<Wakeup> due) {
+    wakeups.addAndGet(-due.size());
     long nowMillis = term.millis();
-    for (JournalPage.Range range : page.ranges()) {
-      queuesBySubject.forEachMatch(
-          range.subject(), queue -> queue.published(range.subject(), range.toId(), nowMillis));
-    }
-    journalPosition = page.next();
-    if (!page.isLast()) {
-      onApplied();
+    for (Wakeup wakeup : due) {
+      GroupQueue queue = queuesByEpoch.get(wakeup.key().epoch());
+      if (queue != null) {
+        queue.wake(wakeup, nowMillis);
+      }
     }
   }
 
@@ -208,6 +208,6 @@ final class GroupQueues {
     queues.values().forEach(queue -> queue.close(reason));
     queues.clear();
     awake.clear();
-    queuesBySubject = new PatternIndex<>();
+    queuesByEpoch.clear();
   }
 }

@@ -3,32 +3,52 @@ package org.raftbroker.engine.queue.dispatch;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.raftbroker.engine.retention.RetentionPreview;
+import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.admin.Position;
+import org.raftbroker.proto.admin.Retry;
 import org.raftbroker.proto.admin.SubjectId;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
+import org.raftbroker.proto.peer.PageQuery;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.Failure;
+import org.raftbroker.storage.SubjectState;
+import org.raftbroker.time.Scheduler;
 
 /** Responds to the requests for a shard's leader. Runs on the dispatcher's thread. */
-record GroupRequests(GroupQueues queues, BacklogCounter counter) {
-  /** After this time, a description has the previous count. */
-  private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(2);
+record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
+  /** After this time, a description has the previous oldest message. */
+  private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(2);
 
   void handle(GroupRequest request, CompletableFuture<GroupResponse> response) {
     queues.term.failOnEnd(response);
     Runnable respond =
         () -> {
           try {
-            var unused = find(request).thenAccept(found -> response.complete(found.build()));
+            var unused =
+                find(request)
+                    .thenAccept(found -> response.complete(found.build()))
+                    .exceptionally(
+                        failure -> {
+                          response.completeExceptionally(failure);
+                          return null;
+                        });
           } catch (BrokerException refusal) {
             response.completeExceptionally(refusal);
           }
@@ -45,7 +65,7 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
     GroupResponse.Builder found = GroupResponse.newBuilder();
     return switch (request.getQueryCase()) {
       case GET ->
-          get(request.getGroup(), request.getGet().getCount()).thenApply(found::addAllGroups);
+          get(request.getGroup(), request.getGet().getMeasure()).thenApply(found::addAllGroups);
       case LIST ->
           completedFuture(
               found.addAllGroups(
@@ -55,7 +75,7 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
                               request.getList().getAfterName(), request.getList().getLimit()))));
       case REPLACE ->
           queues
-              .replace(CommandCodec.replaceGroup(request.getReplace()))
+              .replace(withinLimit(CommandCodec.replaceGroup(request.getReplace())))
               .thenApply(found::setApplied);
       case STEP ->
           queues
@@ -86,10 +106,88 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
                 .deadLetter(group(request), Subject.accepted(which.getSubject()), which.getId());
         yield completedFuture(letter == null ? found : found.addDeadLetters(letter));
       }
+      case RETRIES ->
+          completedFuture(found.addAllRetries(retries(group(request), request.getRetries())));
+      case WORKERS -> completedFuture(found.putAllWorkers(queues.describeWorkers(group(request))));
+      case POSITIONS -> {
+        Subject subject = Subject.accepted(request.getPositions());
+        yield completedFuture(
+            found
+                .addAllPositions(positions(subject))
+                .addAllGroups(states(reader().groupsOf(subject))));
+      }
+      case RETENTION -> completedFuture(found.setRetention(reader().retention().toProto()));
+      case PREVIEW -> {
+        RetentionPreview preview =
+            new RetentionPreview(
+                reader(), RetentionPolicy.of(request.getPreview()), queues.term.millis());
+        yield CompletableFuture.supplyAsync(() -> found.setPreview(preview.run(reads)), reads);
+      }
       case QUERY_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST, "this node does not know this type of request");
     };
+  }
+
+  private ReplaceGroup withinLimit(ReplaceGroup replace) {
+    boolean isNewOriginal =
+        queues.term.shard.number() == 0 && reader().group(replace.name()) == null;
+    if (isNewOriginal && reader().groups("", Group.MAX_COUNT).size() == Group.MAX_COUNT) {
+      throw new BrokerException(
+          Reason.GROUP_INVALID,
+          "the cluster has %s groups, which is the limit; delete one, or let a group with a pattern and a fairness depth serve many tenants"
+              .formatted(Group.MAX_COUNT));
+    }
+    return replace;
+  }
+
+  private List<Retry> retries(Group group, PageQuery page) {
+    List<Retry> retries = new ArrayList<>();
+    Subject subject = null;
+    Cursor cursor = Cursor.decode(null);
+    for (Failure failure :
+        reader()
+            .failures(
+                group, page.getAfter().getSubject(), page.getAfter().getId(), page.getLimit())) {
+      if (!failure.subject().equals(subject)) {
+        subject = failure.subject();
+        cursor = reader().cursor(group, subject);
+      }
+      // It may just have been settled. It is still listed, so that only the last page is short.
+      Cursor.Open open =
+          Objects.requireNonNullElse(
+              cursor.unsettled(failure.id()), new Cursor.Open(failure.id(), 0, 0, 0));
+      retries.add(
+          Retry.newBuilder()
+              .setSubject(subject.name())
+              .setId(failure.id())
+              .setAttempt(open.failures() + 1)
+              .setLastFailure(failure.reason())
+              .setDueAtMillis(open.dueMillis())
+              .build());
+    }
+    return retries;
+  }
+
+  private List<Position> positions(Subject subject) {
+    SubjectState state =
+        Objects.requireNonNullElse(reader().subject(subject), SubjectState.first(0, 0));
+    List<Position> positions = new ArrayList<>();
+    for (Group group : reader().groupsOf(subject)) {
+      Cursor cursor = reader().cursor(group, subject);
+      boolean startsLater = cursor.isEmpty() && state.head().millis() < group.startMillis();
+      long backlog = startsLater ? 0 : cursor.backlog(state.firstId(), state.head().messageId());
+      long firstId =
+          cursor.isRemoved(cursor.firstId(), state.firstId()) ? state.firstId() : cursor.firstId();
+      positions.add(
+          Position.newBuilder()
+              .setGroup(group.name())
+              .setNextId(backlog == 0 ? state.lastId() + 1 : firstId)
+              .setBacklog(backlog)
+              .setStopped(cursor.isStopped())
+              .build());
+    }
+    return positions;
   }
 
   private ShardReader reader() {
@@ -118,16 +216,17 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
     return letter == null ? step : Step.resend(subject, step.id(), letter.getSerializedSize());
   }
 
-  private CompletableFuture<List<GroupState>> get(String name, boolean count) {
+  private CompletableFuture<List<GroupState>> get(String name, boolean measure) {
     Group group = reader().group(name);
-    if (group == null || !count) {
+    if (group == null || !measure || group.progress().backlog() == 0) {
       return completedFuture(states(group == null ? List.of() : List.of(group)));
     }
     CompletableFuture<List<GroupState>> described = new CompletableFuture<>();
     LeaderTerm term = queues.term;
     term.when(
-        term.thread.within(COUNT_TIMEOUT, counter.recount(group)),
-        (counted, tooLate) -> described.complete(states(List.of(group))));
+        term.thread.within(MEASURE_TIMEOUT, ages.measureNow(group)),
+        (measured, tooLate) ->
+            described.complete(states(Stream.ofNullable(reader().group(name)).toList())));
     return described;
   }
 
@@ -137,7 +236,7 @@ record GroupRequests(GroupQueues queues, BacklogCounter counter) {
             group ->
                 queues.state(group).toBuilder()
                     .setGroup(group.toProto())
-                    .setCount(counter.last(group))
+                    .setOldest(ages.last(group))
                     .build())
         .toList();
   }

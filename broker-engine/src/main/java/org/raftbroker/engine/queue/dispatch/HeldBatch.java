@@ -3,6 +3,7 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.Lease;
@@ -24,6 +25,21 @@ final class HeldBatch {
   /** In elapsed time, so that no change of a clock ends a lease. */
   long deadlineNanos;
 
+  /** When it was granted or claimed, or its previous message was settled. */
+  long sinceNanos;
+
+  /** Whether the log knows its lease, so that it outlives its worker and this leader. */
+  boolean isDurable;
+
+  /** Whether its worker holds nothing else. */
+  boolean isAlone;
+
+  /** Whether its worker has reported that a handler begins. */
+  boolean hasStarted;
+
+  /** The expiry of each message that has one, by id. */
+  Map<Long, Long> expiries = Map.of();
+
   HeldBatch(long token, SubjectQueue queue, List<Lease> leases) {
     this.token = token;
     this.queue = queue;
@@ -39,6 +55,11 @@ final class HeldBatch {
   Lease removeFirst() {
     queue = leases.size() == 1 ? null : queue;
     return leases.remove();
+  }
+
+  /** Returns whether the end of its lease is evidence against its message. */
+  boolean isToBlame() {
+    return isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart());
   }
 
   String workerName() {

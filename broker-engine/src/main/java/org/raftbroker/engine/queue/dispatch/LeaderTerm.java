@@ -14,8 +14,6 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.MessageFrame;
-import org.raftbroker.message.StoredMessage;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Outcome;
@@ -30,19 +28,17 @@ import org.slf4j.LoggerFactory;
  * as a whole, as after an election: one way to recover, and one that every election tests. Its
  * tasks do not run after its end.
  *
- * <p>Two rules keep an old and a new leader from leasing the same message. The new one holds back
- * older messages for {@link #GRACE_NANOS}. The old one leases only for a shorter time after a
- * majority has confirmed it (Gray and Cheriton, Leases, 1989).
+ * <p>Ordered timeouts keep two workers from holding the same subject (Gray and Cheriton, Leases,
+ * 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has confirmed
+ * its leader. The next leader waits for it for {@link #SESSION_NANOS}, which is longer.
  *
  * <p>Only touched on the dispatcher's thread, except for {@link #execute}.
  */
 final class LeaderTerm {
   private static final Logger log = LoggerFactory.getLogger(LeaderTerm.class);
 
-  /**
-   * With the election, longer than a worker takes to leave a silent node and state what it holds.
-   */
-  static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
+  /** A worker that is out of contact for this long loses its leases. */
+  static final long SESSION_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private static final long CONFIRMED_NANOS = TimeUnit.SECONDS.toNanos(4);
   private static final long CONFIRM_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -53,11 +49,10 @@ final class LeaderTerm {
   final ReplicatedShard shard;
   final ShardReader reader;
   final Scheduler thread;
+  final long beganNanos;
 
   private final InstantSource clock;
   private final long raftTerm;
-  private final long beganNanos;
-  private final long beganLogMillis;
   private final long tokenPrefix;
   private final Set<Consumer<BrokerException>> endListeners = new LinkedHashSet<>();
   private CompletableFuture<?> lastProposal = completedFuture(null);
@@ -74,8 +69,7 @@ final class LeaderTerm {
     this.thread = thread;
     this.tokenPrefix = thread.random().nextLong(1, 1L << (Long.SIZE - 1 - BATCH_BITS));
     this.beganNanos = nanos();
-    this.confirmedNanos = beganNanos - CONFIRMED_NANOS;
-    this.beganLogMillis = reader.journalEnd().timeMillis();
+    this.confirmedNanos = beganNanos - Link.HELD_NANOS;
   }
 
   /** Returns a new term; null unless this node leads. */
@@ -114,14 +108,15 @@ final class LeaderTerm {
 
   /** Returns whether workers of an earlier leader may still state what they hold. */
   boolean isNew() {
-    return nanos() - beganNanos < GRACE_NANOS;
+    return nanos() - beganNanos < SESSION_NANOS;
   }
 
-  boolean mayBeHeld(StoredMessage message) {
-    return isNew() && MessageFrame.publishedAtMillis(message.frame()) <= beganLogMillis;
+  /** Returns until when workers may rely on the leases of this leader. */
+  long heldUntilNanos() {
+    return confirmedNanos + Link.HELD_NANOS;
   }
 
-  /** Returns whether no other leader can be leasing older messages yet. */
+  /** Returns whether a majority has confirmed this leader recently enough for new leases. */
   boolean isConfirmed() {
     return nanos() - confirmedNanos < CONFIRMED_NANOS;
   }

@@ -6,14 +6,17 @@ import com.google.protobuf.UnsafeByteOperations;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -28,7 +31,6 @@ import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
-import org.raftbroker.storage.MessageRange;
 
 /**
  * The batches that workers hold in one group, from their grant or claim until they are settled or
@@ -37,10 +39,20 @@ import org.raftbroker.storage.MessageRange;
 final class Leases {
   private static final Duration DEAD_LETTER_RETRY = Duration.ofSeconds(1);
 
+  /** Heap of a lease, with a name of usual length, and of a batch without its leases. */
+  private static final int LEASE_BYTES = 200;
+
+  private static final int BATCH_BYTES = 250;
+
+  /**
+   * A suspect returns within this time, so that the messages of a dead worker do not meet again.
+   */
+  private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
+
   private final LeaderTerm term;
   private final Cursors cursors;
+  private final BatchReader reader;
   private final Workers workers;
-  private final MemoryLimits limits;
   private final Map<Long, HeldBatch> batches = new HashMap<>();
 
   // Dead letters without their content. It is read for one at a time, because each may have
@@ -52,13 +64,12 @@ final class Leases {
       SubjectQueue queue, LogDeadLetter letter, Consumer<SettleStatus> answer) {}
 
   private int inFlight;
-  private long settled;
 
-  Leases(LeaderTerm term, Cursors cursors, Workers workers, MemoryLimits limits) {
+  Leases(LeaderTerm term, Cursors cursors, BatchReader reader, Workers workers) {
     this.term = term;
     this.cursors = cursors;
+    this.reader = reader;
     this.workers = workers;
-    this.limits = limits;
   }
 
   /** Returns the number of messages in all batches. */
@@ -66,21 +77,15 @@ final class Leases {
     return inFlight;
   }
 
-  /** Returns how many messages were acknowledged or dead-lettered. */
-  long settled() {
-    return settled;
-  }
-
   boolean isEmpty() {
     return batches.isEmpty() && pendingLetters.isEmpty();
   }
 
-  /**
-   * Returns how many messages it keeps in memory: those in batches, and those that it must
-   * dead-letter.
-   */
-  int size() {
-    return inFlight + pendingLetters.size();
+  /** Returns the batches that have leases, the oldest first. */
+  Stream<HeldBatch> held() {
+    return batches.values().stream()
+        .filter(batch -> !batch.leases.isEmpty())
+        .sorted(Comparator.comparingLong(batch -> batch.sinceNanos - term.beganNanos));
   }
 
   /** Sends messages with consecutive ids to a worker, as one batch. Returns its bytes. */
@@ -88,15 +93,18 @@ final class Leases {
     Group group = cursors.group();
     long token = term.nextToken();
     DispatchedBatch.Builder content =
-        DispatchedBatch.newBuilder().setLeaseMillis(group.settings().getLeaseMillis());
+        DispatchedBatch.newBuilder()
+            .setLeaseMillis(group.settings().getLeaseMillis())
+            .setAlone(worker.isIsolated());
     List<Lease> granted = new ArrayList<>(messages.size());
+    Map<Long, Long> expiries = new HashMap<>(0);
     for (StoredMessage message : messages) {
-      int failures = requireNonNull(queue.cursor.unsettled(message.id())).failures();
+      Cursor.Open open = requireNonNull(queue.cursor.unsettled(message.id()));
       Lease lease =
           Lease.newBuilder()
               .setSubject(queue.subject.name())
               .setId(message.id())
-              .setAttempt(failures + 1)
+              .setAttempt(open.failures() + 1)
               .setToken(token)
               .build();
       granted.add(lease);
@@ -105,27 +113,74 @@ final class Leases {
               .setLease(lease)
               .setMessage(UnsafeByteOperations.unsafeWrap(message.frame()))
               .setLastFailure(
-                  failures == 0
-                      ? ""
-                      : term.reader.lastFailure(group, queue.subject, message.id())));
+                  open.hasFailed()
+                      ? term.reader.lastFailure(group, queue.subject, message.id())
+                      : ""));
+      if (message.expiresAtMillis() != 0) {
+        expiries.put(message.id(), message.expiresAtMillis());
+      }
     }
     DispatchedBatch built = content.build();
-    assign(add(token, queue, granted), worker);
-    worker.send(built, term.nanos());
+    HeldBatch batch = add(token, queue, granted);
+    batch.expiries = expiries.isEmpty() ? Map.of() : expiries;
+    assign(batch, worker);
+    worker.expect(built, term.nanos());
+    if (worker.isDurable()) {
+      // If the log is slow, the worker gets the rest of its lease, or nothing.
+      log(batch, applied -> sendLogged(batch, built, worker));
+    } else {
+      send(batch, built, worker);
+    }
     return built.getSerializedSize();
+  }
+
+  private static void send(HeldBatch batch, DispatchedBatch content, AttachedWorker worker) {
+    // A worker that reports no start is trusted to have started its only message.
+    batch.isAlone =
+        content.getAlone()
+            || (worker.worker().getConcurrency() == 1
+                && batch.leases.size() == 1
+                && !worker.worker().getReportsStart());
+    worker.send(content);
+  }
+
+  private void sendLogged(HeldBatch batch, DispatchedBatch content, AttachedWorker worker) {
+    long leftMillis = TimeUnit.NANOSECONDS.toMillis(batch.deadlineNanos - term.nanos());
+    if (batch.leases.isEmpty() || worker.isClosed() || leftMillis <= 0) {
+      worker.abandon(content);
+      release(batch);
+      end(batch);
+    } else {
+      send(batch, content.toBuilder().setLeaseMillis(leftMillis).build(), worker);
+    }
+  }
+
+  /** Delays the message of a durable batch until the end of its lease, as far as the log knows. */
+  private void log(HeldBatch batch, Consumer<Boolean> then) {
+    Lease lease = batch.leases.element();
+    long untilMillis =
+        term.millis() + TimeUnit.NANOSECONDS.toMillis(batch.deadlineNanos - term.nanos()) + 1;
+    cursors.hurry();
+    cursors.advance(
+        batch.queue(),
+        Step.release(batch.queue().subject, lease.getId(), lease.getAttempt(), untilMillis),
+        then);
   }
 
   private HeldBatch add(long token, SubjectQueue queue, List<Lease> leases) {
     HeldBatch batch = new HeldBatch(token, queue, leases);
     leases.forEach(lease -> queue.take(lease.getId()));
     inFlight += leases.size();
+    cursors.scheduler.countLeases(queue.subject, 1, BATCH_BYTES + LEASE_BYTES * leases.size());
     batches.put(token, batch);
+    batch.sinceNanos = term.nanos();
     renew(batch, 0);
     return batch;
   }
 
   private static void assign(HeldBatch batch, AttachedWorker worker) {
     batch.worker = worker;
+    batch.isDurable |= worker.isDurable();
     worker.hold(batch.token, batch.leases.size());
   }
 
@@ -149,6 +204,7 @@ final class Leases {
         (token, leases) -> {
           HeldBatch batch = batches.containsKey(token) ? batches.get(token) : claim(leases);
           if (batch != null && (batch.worker == null || batch.worker == previous)) {
+            batch.isAlone = false; // the new link may receive other batches
             assign(batch, worker);
           } else {
             worker.lost(token);
@@ -169,7 +225,7 @@ final class Leases {
     Subject subject = Subject.accepted(any.getSubject());
     if (term.hasGranted(any.getToken())
         || !cursors.group().covers(subject)
-        || size() >= 2 * limits.inFlight()) {
+        || cursors.scheduler.isOverdrawn()) {
       return null;
     }
     cursors.claim(
@@ -211,28 +267,43 @@ final class Leases {
     return leases;
   }
 
-  /** Applies settlements in their order. The results wait for the log. */
-  SettleResults settle(List<Settlement> settlements) {
+  /**
+   * Applies settlements in their order. The results wait for the log.
+   *
+   * @param areOfACall whether no stream renews their leases
+   */
+  SettleResults settle(List<Settlement> settlements, boolean areOfACall) {
     SettleResults results = new SettleResults(settlements.size());
     for (int i = 0; i < settlements.size(); i++) {
       int position = i;
-      settle(settlements.get(i), result -> results.set(position, result));
+      settle(settlements.get(i), areOfACall, result -> results.set(position, result));
     }
     return results;
   }
 
-  private void settle(Settlement settlement, Consumer<SettleStatus> answer) {
+  private void settle(Settlement settlement, boolean isOfACall, Consumer<SettleStatus> answer) {
     Lease lease = settlement.getLease();
     HeldBatch known = batches.get(lease.getToken());
     HeldBatch batch = known == null ? claim(List.of(lease)) : known;
-    if (batch != null && batch.leases.isEmpty()) {
-      end(batch); // it has expired, and its worker has just shown that it is alive
+    boolean isRenewal = settlement.getAction() == Settlement.Action.EXTEND;
+    if (batch != null && batch.leases.isEmpty() && !isRenewal) {
+      end(batch); // it has expired, and its handler has just shown that it is free
+    }
+    if (batch != null && known == null) {
+      batch.isDurable = isOfACall;
     }
     if (batch == null || !batch.leases.contains(lease)) {
       answer.accept(SettleStatus.LEASE_LOST);
-    } else if (settlement.getAction() == Settlement.Action.EXTEND) {
+    } else if (isRenewal || settlement.getAction() == Settlement.Action.START) {
+      batch.hasStarted |= !isRenewal;
       renew(batch, settlement.getLeaseMillis());
-      answer.accept(SettleStatus.SETTLED);
+      if (batch.isDurable) {
+        log(
+            batch,
+            applied -> answer.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST));
+      } else {
+        answer.accept(SettleStatus.SETTLED);
+      }
     } else if (!lease.equals(batch.leases.element())) {
       answer.accept(SettleStatus.OUT_OF_ORDER);
     } else {
@@ -240,6 +311,7 @@ final class Leases {
       if (batch.leases.isEmpty()) {
         end(batch);
       } else {
+        batch.sinceNanos = term.nanos();
         renew(batch, 0);
       }
     }
@@ -248,48 +320,25 @@ final class Leases {
   /** Ends the first lease of a batch; unless it is an ACK, also the others. */
   private void conclude(HeldBatch batch, Settlement settlement, Consumer<SettleStatus> answer) {
     SubjectQueue queue = batch.queue();
+    Subject subject = queue.subject;
     Lease lease = drop(batch);
-    Group group = cursors.group();
+    long id = lease.getId();
+    int attempt = lease.getAttempt();
     long millis = settlement.getDelayMillis();
     switch (settlement.getAction()) {
-      case ACK ->
-          propose(queue, Step.ack(queue.subject, lease.getId(), lease.getAttempt()), answer);
+      case ACK -> propose(queue, Step.ack(subject, id, attempt), answer);
       case RELEASE ->
           propose(
               queue,
-              Step.release(
-                  queue.subject,
-                  lease.getId(),
-                  lease.getAttempt(),
-                  millis == 0 ? 0 : term.millis() + millis),
+              Step.release(subject, id, attempt, millis == 0 ? 0 : dueMillis(batch, id, millis)),
               answer);
       case RETRY, DEAD_LETTER -> {
-        if (settlement.getAction() == Settlement.Action.DEAD_LETTER
-            || lease.getAttempt() >= group.settings().getMaxAttempts()) {
-          pendingLetters.add(
-              new PendingLetter(
-                  queue,
-                  LogDeadLetter.newBuilder()
-                      .setSubject(lease.getSubject())
-                      .setId(lease.getId())
-                      .setAttempts(lease.getAttempt())
-                      .setReason(settlement.getReason())
-                      .setWorker(batch.workerName())
-                      .build(),
-                  answer));
-          cursors.changed(queue);
+        if (settlement.getAction() == Settlement.Action.DEAD_LETTER || isLastAttempt(lease)) {
+          deadLetter(batch, queue, lease, settlement.getReason(), answer);
         } else {
-          long dueMillis =
-              term.millis() + (millis == 0 ? group.backoffMillis(lease.getAttempt()) : millis);
+          long dueMillis = dueMillis(batch, id, millis == 0 ? backoffMillis(attempt) : millis);
           propose(
-              queue,
-              Step.retry(
-                  queue.subject,
-                  lease.getId(),
-                  lease.getAttempt(),
-                  dueMillis,
-                  settlement.getReason()),
-              answer);
+              queue, Step.retry(subject, id, attempt, dueMillis, settlement.getReason()), answer);
         }
       }
       case EXTEND, START, ACTION_UNSPECIFIED, UNRECOGNIZED ->
@@ -298,6 +347,66 @@ final class Leases {
     if (settlement.getAction() != Settlement.Action.ACK) {
       release(batch);
     }
+  }
+
+  /** Ends the leases of a batch that its worker has not settled. */
+  private void abandon(HeldBatch batch, String reason) {
+    SubjectQueue queue = batch.queue();
+    long lastId = batch.leases.getLast().getId();
+    Lease lease = drop(batch);
+    long id = lease.getId();
+    int attempt = lease.getAttempt();
+    if (!batch.isToBlame()) {
+      long maxMillis = Math.min(cursors.group().backoffMillis(1), MAX_SUSPECT_DELAY_MILLIS);
+      long dueMillis = dueMillis(batch, id, term.thread.random().nextLong(maxMillis + 1));
+      propose(
+          queue, Step.suspect(queue.subject, id, attempt, lastId, dueMillis, reason), result -> {});
+    } else if (isLastAttempt(lease)) {
+      deadLetter(batch, queue, lease, reason, result -> {});
+    } else {
+      long dueMillis = dueMillis(batch, id, backoffMillis(attempt));
+      propose(queue, Step.expire(queue.subject, id, attempt, dueMillis, reason), result -> {});
+    }
+    release(batch);
+    lose(batch);
+  }
+
+  private boolean isLastAttempt(Lease lease) {
+    return lease.getAttempt() >= cursors.group().settings().getMaxAttempts();
+  }
+
+  /** With jitter, so that messages that have failed together do not return together. */
+  private long backoffMillis(int attempt) {
+    long millis = cursors.group().backoffMillis(attempt);
+    return millis + term.thread.random().nextLong(millis / 4 + 1);
+  }
+
+  private long dueMillis(HeldBatch batch, long id, long delayMillis) {
+    return BatchReader.beforeExpiry(
+        term.millis() + delayMillis, batch.expiries.getOrDefault(id, 0L));
+  }
+
+  private void deadLetter(
+      HeldBatch batch,
+      SubjectQueue queue,
+      Lease lease,
+      String reason,
+      Consumer<SettleStatus> answer) {
+    LogDeadLetter letter =
+        LogDeadLetter.newBuilder()
+            .setSubject(lease.getSubject())
+            .setId(lease.getId())
+            .setAttempts(lease.getAttempt())
+            .setReason(reason)
+            .setWorker(batch.workerName())
+            .build();
+    cursors.scheduler.countLeases(queue.subject, 0, heapBytes(letter));
+    pendingLetters.add(new PendingLetter(queue, letter, answer));
+    cursors.changed(queue);
+  }
+
+  private static int heapBytes(LogDeadLetter letter) {
+    return LEASE_BYTES + Character.BYTES * letter.getReason().length();
   }
 
   /**
@@ -315,7 +424,7 @@ final class Leases {
       return;
     }
     term.when(
-        term.shard.readHere(next.queue.subject, next.letter.getId(), 1),
+        reader.readOne(next.queue, next.letter.getId()),
         (read, failure) -> {
           if (read == null) {
             term.later(DEAD_LETTER_RETRY, () -> readsContent = false);
@@ -323,26 +432,27 @@ final class Leases {
           }
           readsContent = false;
           if (pendingLetters.remove(next)) {
+            cursors.scheduler.countLeases(next.queue.subject, 0, -heapBytes(next.letter));
             propose(next.queue, deadLetterStep(next, read), next.answer);
           }
         });
   }
 
   /** Refuses the settlements that still wait for their dead letters, because the queue ends. */
-  void abandon() {
+  void close() {
     pendingLetters.forEach(waiting -> waiting.answer.accept(SettleStatus.LEASE_LOST));
     pendingLetters.clear();
   }
 
-  private static Step deadLetterStep(PendingLetter pending, MessageRange read) {
+  private static Step deadLetterStep(PendingLetter pending, Optional<StoredMessage> read) {
     LogDeadLetter letter = pending.letter;
-    if (read.messages().isEmpty() || read.messages().get(0).id() != letter.getId()) {
+    if (read.isEmpty()) {
       return Step.ack(
           pending.queue.subject,
           letter.getId(),
           letter.getAttempts()); // it has expired, or was removed
     }
-    MessageResponse message = MessageFrame.decode(read.messages().get(0).frame());
+    MessageResponse message = MessageFrame.decode(read.get().frame());
     return Step.deadLetter(
         letter.toBuilder()
             .setPublishedAtMillis(message.getPublishedAtMillis())
@@ -358,33 +468,35 @@ final class Leases {
         step,
         applied -> {
           queue.giveBack(step.id());
-          settled +=
-              applied && (step.kind() == Step.Kind.ACK || step.kind() == Step.Kind.DEAD_LETTER)
-                  ? 1
-                  : 0;
           answer.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST);
         });
   }
 
   private Lease drop(HeldBatch batch) {
     inFlight--;
+    int ended = batch.leases.size() == 1 ? 1 : 0;
+    cursors.scheduler.countLeases(
+        batch.queue().subject, -ended, -LEASE_BYTES - ended * BATCH_BYTES);
     if (batch.worker != null) {
       batch.worker.dropLease();
     }
     return batch.removeFirst();
   }
 
-  /**
-   * Returns the leases that a batch has left, without an attempt. The log does not know them, so it
-   * needs no step.
-   */
+  /** Returns the leases that a batch has left, without an attempt. */
   private void release(HeldBatch batch) {
     if (batch.leases.isEmpty()) {
       return;
     }
     SubjectQueue queue = batch.queue();
     while (!batch.leases.isEmpty()) {
-      queue.giveBack(drop(batch).getId());
+      Lease lease = drop(batch);
+      if (batch.isDurable) {
+        propose(
+            queue, Step.release(queue.subject, lease.getId(), lease.getAttempt(), 0), result -> {});
+      } else {
+        queue.giveBack(lease.getId());
+      }
     }
     cursors.changed(queue);
   }
@@ -430,7 +542,7 @@ final class Leases {
   }
 
   /**
-   * Counts a failed attempt for each batch whose time is over.
+   * Takes back each batch whose time is over, or whose worker has timed out.
    *
    * @param pausedNanos for how long this node has just stood still; workers could not settle
    *     meanwhile
@@ -440,14 +552,12 @@ final class Leases {
     for (HeldBatch batch : List.copyOf(batches.values())) {
       batch.deadlineNanos += pausedNanos;
       if (!batch.leases.isEmpty() && batch.deadlineNanos - nowNanos <= 0) {
-        conclude(
-            batch,
-            Settlement.newBuilder()
-                .setAction(Settlement.Action.RETRY)
-                .setReason("the lease expired")
-                .build(),
-            result -> {});
-        lose(batch);
+        abandon(batch, "the lease expired");
+      } else if (!batch.leases.isEmpty()
+          && !batch.isDurable
+          && batch.worker != null
+          && batch.worker.hasTimedOut(nowNanos)) {
+        abandon(batch, "its worker died or lost its connection");
       }
       if (batch.leases.isEmpty() && (batch.worker == null || batch.worker.isClosed())) {
         end(batch);

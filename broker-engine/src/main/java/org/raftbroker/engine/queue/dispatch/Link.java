@@ -1,5 +1,6 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.util.concurrent.TimeUnit;
 import org.raftbroker.proto.peer.DispatchRequest;
 
 /**
@@ -14,8 +15,14 @@ public interface Link {
    */
   long CONFIRMED_BYTES = 128 * 1024;
 
+  /**
+   * For how long after a ping a worker may rely on its leases. A leader waits 2 s longer, for the
+   * way to the worker and for its handlers to stop.
+   */
+  long HELD_NANOS = TimeUnit.SECONDS.toNanos(8);
+
   void send(DispatchRequest request);
 
-  /** Ends the link. The worker keeps its leases until they expire. */
+  /** Ends the link. The worker keeps its leases if it returns in time. */
   void close();
 }

@@ -21,7 +21,8 @@ final class OrderedQueue extends SubjectQueue {
     if (hasTakenIds() || cursor.isStopped() || id > head()) {
       return null;
     }
-    return new Next(id, Math.max(dueMillis(id), delayed.id() == id ? delayed.dueMillis() : 0));
+    boolean isDelayed = delayed.id() == id && !isRemoved(id);
+    return new Next(id, Math.max(dueMillis(id), isDelayed ? delayed.dueMillis() : 0));
   }
 
   @Override

@@ -26,6 +26,22 @@ final class ReadAhead {
     return MAX_BYTES / heapBytes(message) * message.frame().length;
   }
 
+  int heapBytes() {
+    return bytes;
+  }
+
+  @Nullable StoredMessage first() {
+    return messages.peek();
+  }
+
+  /** Returns a message that {@link #take} has just returned. */
+  void putBack(StoredMessage message) {
+    if (messages.isEmpty() || messages.element().id() > message.id()) {
+      messages.addFirst(message);
+      bytes += heapBytes(message);
+    }
+  }
+
   boolean isEmpty() {
     return messages.isEmpty();
   }

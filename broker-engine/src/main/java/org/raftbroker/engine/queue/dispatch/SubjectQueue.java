@@ -1,43 +1,54 @@
 package org.raftbroker.engine.queue.dispatch;
 
 import java.util.HashSet;
+import java.util.NavigableSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.SubjectState;
 
 /**
- * One subject of a group while it has work: which of its messages may go to a worker next. Its
- * cursor is ahead of the store by the steps that are not committed yet. Only touched on the
- * dispatcher's thread.
+ * One subject of a group while it has work: which of its messages may go to a worker next, and
+ * since when. Its cursor is ahead of the store by the steps that are not committed yet. Only
+ * touched on the dispatcher's thread.
  */
 abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
-  /** An id that may be leased from a time on, in milliseconds since the Unix epoch. */
+  /** Heap of a queue and its places in the scheduler, with a name of usual length. */
+  private static final int HEAP_BYTES = 640;
+
+  /** An id that may be leased from a time on, in milliseconds since the Unix epoch; 0: any time. */
   record Next(long id, long dueMillis) {}
 
   final Subject subject;
   final Cursor cursor;
   final ReadAhead ahead = new ReadAhead();
 
-  /** Its place in the scheduler, which alone reads and writes it. */
+  /** Its place in the scheduler, which alone writes it. */
   final Placement placement = new Placement();
 
   // Ids that a worker holds, or whose settlement is not committed yet.
   private final Set<Long> taken = new HashSet<>(2);
-  private long head;
+  private long lastMessageId;
+  private long firstKeptId;
+  // No message that is still unread was due before this time.
+  private long sinceMillis;
   private int pins;
-  private int credit;
+  private boolean awaitsCommit;
   private boolean blocked;
   private boolean begun;
   private boolean dropped;
 
   static final class Placement {
-    boolean isInLine;
+    int bucket;
 
-    /** While it waits for a time, that time; otherwise 0. */
-    long wakeMillis;
+    /** The line that it waits in, if any. The next two fields must not change meanwhile. */
+    @Nullable NavigableSet<SubjectQueue> line;
 
+    long dueMillis;
+    long sequence;
+    MemoryBudget.@Nullable Account account;
     int countedBytes;
   }
 
@@ -47,10 +58,10 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     this.begun = cursor.isStarted();
   }
 
-  static SubjectQueue of(Group group, Subject subject, Cursor cursor) {
+  static SubjectQueue of(Group group, Subject subject, Cursor cursor, long nowMillis) {
     return group.isOrdered()
         ? new OrderedQueue(subject, cursor)
-        : new UnorderedQueue(group, subject, cursor);
+        : new UnorderedQueue(group, subject, cursor, nowMillis);
   }
 
   /**
@@ -58,9 +69,42 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
    */
   abstract @Nullable Next next(long nowMillis);
 
+  /** Returns since when the result of {@link #next} has been due, as far as it is known. */
+  long dueSince(Next next) {
+    return Math.max(next.dueMillis, sinceMillis);
+  }
+
+  /** Records that no unread message was due before a time. Returns whether that is news. */
+  boolean learnSince(long millis) {
+    boolean isLater = millis > sinceMillis;
+    sinceMillis = Math.max(sinceMillis, millis);
+    return isLater;
+  }
+
+  /** Learns what was published or removed. Either can make a message due now. */
+  void learn(SubjectState state, long nowMillis) {
+    lastMessageId = Math.max(lastMessageId, state.head().messageId());
+    firstKeptId = Math.max(firstKeptId, state.firstId());
+    sinceMillis = Math.min(sinceMillis, nowMillis);
+    ahead.dropBefore(firstKeptId);
+  }
+
+  /** Returns the id of the group's last message, as far as the dispatcher has learned. */
+  long head() {
+    return cursor.head(lastMessageId);
+  }
+
+  long firstKeptId() {
+    return firstKeptId;
+  }
+
+  boolean isRemoved(long id) {
+    return cursor.isRemoved(id, firstKeptId);
+  }
+
   /** Returns whether an id may join a batch, or be claimed for one, whatever the time. */
   boolean isFree(long id) {
-    return id <= head && cursor.unsettled(id) != null && !taken.contains(id);
+    return id <= head() && cursor.unsettled(id) != null && !taken.contains(id);
   }
 
   /**
@@ -90,26 +134,16 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   /** Returns the time before which the log allows no attempt of an unsettled id. */
   long dueMillis(long id) {
     Cursor.Open open = cursor.unsettled(id);
-    return open == null ? 0 : open.dueMillis();
+    return open == null || isRemoved(id) ? 0 : open.dueMillis();
   }
 
-  /** Returns the heap that it takes beyond {@link MemoryLimits#SUBJECT_BYTES}, in bytes. */
-  int extraBytes() {
-    return 0;
+  int heapBytes() {
+    return HEAP_BYTES + cursor.openBytes() + ahead.heapBytes();
   }
 
   /** Returns whether the store has all that this queue knows. */
   boolean mayBeForgotten() {
     return taken.isEmpty() && pins == 0 && !blocked;
-  }
-
-  /** Returns the id of the subject's last message, as far as the dispatcher has learned. */
-  long head() {
-    return head;
-  }
-
-  void learnHead(long id) {
-    head = Math.max(head, id);
   }
 
   /** Keeps it in memory while a step is not committed: the store would give an older cursor. */
@@ -118,10 +152,16 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   }
 
   void unpin() {
-    pins--;
+    awaitsCommit &= --pins > 0;
   }
 
-  /** Allows no lease, and keeps it in memory, while a read or a seek is in progress. */
+  /** Allows no lease until its steps are committed. Returns false if they are. */
+  boolean awaitCommit() {
+    awaitsCommit = pins > 0;
+    return awaitsCommit;
+  }
+
+  /** Allows no lease, and keeps it in memory, while a read is in progress. */
   void block() {
     blocked = true;
   }
@@ -131,7 +171,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   }
 
   boolean isBlocked() {
-    return blocked || dropped;
+    return blocked || awaitsCommit || dropped;
   }
 
   /** Records that it has left the scheduler. It is never leased from again. */
@@ -150,21 +190,5 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
 
   boolean hasBegun() {
     return begun;
-  }
-
-  /**
-   * Lets it handle its open ids before it must make room. A large cursor is expensive to read and
-   * write, which would dominate if it were dropped after each message.
-   */
-  void renewCredit() {
-    credit = (int) cursor.unsettled(1, cursor.passedId());
-  }
-
-  void spendCredit(int messages) {
-    credit = Math.max(0, credit - messages);
-  }
-
-  boolean hasCredit() {
-    return credit > 0;
   }
 }

@@ -1,449 +1,422 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
-import java.util.Objects;
-import java.util.Queue;
+import java.util.Optional;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.SubjectQueue.Placement;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
+import org.raftbroker.group.Step;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
 /**
- * The subjects of a group that have work, and whose turn it is. Shares take turns, and within a
- * share its subjects do. Only touched on the dispatcher's thread.
+ * The subjects of a group that have work, the one that has been due longest first. It is a priority
+ * queue whose front is in memory, and whose rest is the store's index of pending work. Each bucket
+ * of the index has a <em>boundary</em>: all its entries before that have a queue in memory. Only
+ * touched on the dispatcher's thread.
  *
- * <p>It holds a limited number of queues, because the store can always tell the rest. For a queue
- * without room, it scans that range of names again later. A scan pauses while the scheduler is
- * full, and a queue whose turn is over then makes room. So a million subjects take turns, too.
- *
- * <p>A queue with many unsettled ids is a hundred times larger than others, so these extra bytes
- * have their own limit. Only queues in memory have steps, so it also limits the cursors of a log
- * entry.
+ * <p>The index has only a lower bound of each due time, because raising it with each settlement
+ * would double the writes. A queue learns the exact time from its messages, and stores it when it
+ * leaves memory.
  */
 final class SubjectScheduler {
   /** The accuracy of leases and delays, and the longest wait of a step for others. */
   static final Duration TICK = Duration.ofMillis(50);
 
-  /** Subjects that one step of a scan reads, at most: about a millisecond. */
+  static final Comparator<SubjectQueue> OLDEST_FIRST =
+      (one, other) ->
+          one.placement.dueMillis != other.placement.dueMillis
+              ? Long.compare(one.placement.dueMillis, other.placement.dueMillis)
+              : Long.compare(one.placement.sequence, other.placement.sequence);
+
+  /** Entries that one read of the index returns, for all buckets: about a millisecond. */
   private static final int PAGE = 256;
 
-  /** Open ids of a cursor that costs several times as much to read and write as a message. */
-  private static final int LARGE_CURSOR_BYTES = 1024;
+  private static final int MIN_PAGE = 4;
 
-  /**
-   * How many bytes of large cursors may be read in each tick: twenty of the largest. Beyond that,
-   * their messages wait for a scan, and then share one read and one write of their cursor.
-   */
-  private static final long READ_BYTES_A_TICK = 512 * 1024;
+  /** A subject that is due later than this does not stay in memory. */
+  private static final long NEAR_MILLIS = 5_000;
 
-  /** A burst may use what a second allows. */
-  private static final long MAX_READABLE_BYTES = READ_BYTES_A_TICK * 1_000 / TICK.toMillis();
-
-  /** Sorts after every character of a subject. */
-  private static final String LAST_CHARACTER = Character.toString(Character.MAX_CODE_POINT);
+  /** Proposes a step that does not change the queue's cursor. */
+  interface Steps {
+    void propose(SubjectQueue queue, Step step);
+  }
 
   private final Group group;
   private final ShardReader reader;
-  private final MemoryLimits limits;
-
+  private final Steps steps;
+  // For the queues that may leave memory, and for all others with their leases.
+  private final MemoryBudget.Account idle;
+  private final MemoryBudget.Account busy;
   private final Map<Subject, SubjectQueue> queues = new HashMap<>();
-  private final Map<String, Share> shares = new HashMap<>();
-  private final Queue<Share> turns = new ArrayDeque<>();
-  private final Queue<SubjectQueue> interrupted = new ArrayDeque<>();
-  private final List<SubjectQueue> postponed = new ArrayList<>();
-  private final NavigableSet<SubjectQueue> waiting =
-      new TreeSet<>(
-          Comparator.<SubjectQueue>comparingLong(queue -> queue.placement.wakeMillis)
-              .thenComparing(queue -> queue.subject));
-  private final Map<String, Scan> scans = new LinkedHashMap<>();
-  private int inLine;
-  private long extraBytes;
-  private long waitingExtraBytes;
-  private long readableBytes = MAX_READABLE_BYTES;
+  private final List<Bucket> buckets;
+  private final NavigableSet<SubjectQueue> waiting = new TreeSet<>(OLDEST_FIRST);
+  // Null unless the group is fair.
+  private final @Nullable Shares shares;
+  private long sequence;
+  private int ready;
 
-  // When the first of the waiting queues without room is due.
-  private long scanMillis = Long.MAX_VALUE;
+  private static final class Bucket {
+    final NavigableSet<SubjectQueue> due = new TreeSet<>(OLDEST_FIRST);
+    // Null if all entries have a queue.
+    @Nullable Pending boundary;
 
-  private record Share(String prefix, Queue<SubjectQueue> queues) {}
+    /** Returns whether the index may have work that has been due since before a time. */
+    boolean mayHaveWorkBefore(long millis) {
+      return boundary != null && boundary.dueMillis() < millis;
+    }
 
-  private static final class Scan {
-    String afterName = "";
-
-    /** Whether a subject that it has passed has work again. */
-    boolean repeats;
+    boolean mustLoad(long horizonMillis) {
+      return mayHaveWorkBefore(due.isEmpty() ? horizonMillis + 1 : due.first().placement.dueMillis);
+    }
   }
 
   /**
    * @param group only its settings that cannot change are used
-   * @param limits above its extra bytes, large queues make room; those with credit only above twice
-   *     as much
    */
-  SubjectScheduler(Group group, ShardReader reader, MemoryLimits limits) {
+  SubjectScheduler(Group group, ShardReader reader, MemoryBudget memory, Steps steps) {
     this.group = group;
     this.reader = reader;
-    this.limits = limits;
-    scanAll();
+    this.steps = steps;
+    this.idle = memory.new Account();
+    this.busy = memory.new Account();
+    this.buckets = Stream.generate(Bucket::new).limit(group.buckets()).toList();
+    this.shares = group.buckets() == 1 ? null : new Shares(group);
+    rewind();
   }
 
-  /** Searches all subjects for work. */
-  void scanAll() {
-    group.prefixes().forEach(this::scan);
-  }
-
-  /** Records that a subject has messages up to an id. */
-  void published(Subject subject, long id, long nowMillis) {
-    SubjectQueue queue = queues.get(subject);
-    if (queue == null) {
-      if (!hasRoomOrScans(subject)) {
-        return;
-      }
-      queue = queue(subject);
-      if (queue.cursor.openBytes() >= LARGE_CURSOR_BYTES) {
-        if (readableBytes <= 0) {
-          drop(queue);
-          scanRangeOf(subject);
-          return;
-        }
-        readableBytes -= queue.cursor.openBytes();
-      }
+  private void rewind() {
+    for (int bucket = 0; bucket < buckets.size(); bucket++) {
+      buckets.get(bucket).boundary = Pending.start(group.epoch(), bucket);
     }
-    queue.learnHead(id);
+  }
+
+  /** Reads everything from the store again, because some changes were not reported. */
+  void refresh(long nowMillis) {
+    rewind();
+    for (SubjectQueue queue : List.copyOf(queues.values())) {
+      place(load(queue.subject, nowMillis), nowMillis);
+    }
+  }
+
+  /** Records that the messages of a subject have changed. */
+  void wake(Subject subject, @Nullable Pending pending, SubjectState state, long nowMillis) {
+    SubjectQueue queue = queues.get(subject);
+    if (queue != null) {
+      queue.learn(state, nowMillis);
+      place(queue, nowMillis);
+    } else if (pending != null && isWorthLoading(pending, nowMillis)) {
+      admit(pending, state, nowMillis);
+    } else if (pending != null) {
+      leaveToIndex(pending);
+    }
+  }
+
+  private boolean isWorthLoading(Pending pending, long nowMillis) {
+    // A share must not wait for a flood that only has the same bucket.
+    boolean isAtFront =
+        !buckets.get(pending.bucket()).mayHaveWorkBefore(pending.dueMillis())
+            || (shares != null && !shares.hasDueSubject(pending.subject()));
+    return isAtFront && !isFar(pending.dueMillis(), nowMillis) && !idle.isFull() && !busy.isFull();
+  }
+
+  private boolean isFar(long dueMillis, long nowMillis) {
+    return dueMillis > nowMillis + NEAR_MILLIS
+        && dueMillis > horizonMillis(nowMillis) + NEAR_MILLIS;
+  }
+
+  /** A clock that was ahead has left its time in the log, but must not delay messages. */
+  private long horizonMillis(long nowMillis) {
+    return Math.max(nowMillis, reader.lastTimeMillis());
+  }
+
+  private void leaveToIndex(Pending pending) {
+    Bucket bucket = buckets.get(pending.bucket());
+    if (bucket.boundary == null || pending.compareTo(bucket.boundary) < 0) {
+      bucket.boundary = pending;
+    }
+  }
+
+  private void admit(Pending pending, @Nullable SubjectState state, long nowMillis) {
+    SubjectQueue queue = add(pending.subject(), reader.cursor(group, pending.subject()), nowMillis);
+    if (state != null) {
+      queue.learn(state, nowMillis);
+    }
+    long dueMillis = pending.dueMillis();
+    queue.learnSince(
+        dueMillis <= horizonMillis(nowMillis) ? Math.min(dueMillis, nowMillis) : dueMillis);
     place(queue, nowMillis);
+  }
+
+  private SubjectQueue add(Subject subject, Cursor cursor, long nowMillis) {
+    SubjectQueue queue = SubjectQueue.of(group, subject, cursor, nowMillis);
+    queue.placement.bucket = group.bucket(subject);
+    queues.put(subject, queue);
+    return queue;
   }
 
   /**
    * Returns the queue of a subject that a worker or an administrator names, even if there is no
-   * room for it.
+   * room for it. The caller must {@link #place} it afterwards.
    */
-  SubjectQueue load(Subject subject) {
-    SubjectQueue queue = queue(subject);
+  SubjectQueue load(Subject subject, long nowMillis) {
+    SubjectQueue known = queues.get(subject);
+    SubjectQueue queue =
+        known != null ? known : add(subject, reader.cursor(group, subject), nowMillis);
     SubjectState state = reader.subject(subject);
-    queue.learnHead(state == null ? 0 : state.head().messageId());
+    if (state != null) {
+      queue.learn(state, nowMillis);
+    }
     return queue;
-  }
-
-  private SubjectQueue queue(Subject subject) {
-    return queues.computeIfAbsent(
-        subject, absent -> SubjectQueue.of(group, subject, reader.cursor(group, subject)));
-  }
-
-  /** Replaces a queue by one with another cursor. The old one is never leased from again. */
-  SubjectQueue replace(SubjectQueue old, Cursor cursor) {
-    drop(old);
-
-    SubjectQueue queue = SubjectQueue.of(group, old.subject, cursor);
-    queue.learnHead(old.head());
-    queues.put(old.subject, queue);
-    return queue;
-  }
-
-  /** Puts a queue where it belongs after a change: in line, among the waiting, or out of memory. */
-  void place(SubjectQueue queue, long nowMillis) {
-    place(queue, nowMillis, !queue.mayBeForgotten());
-  }
-
-  private void place(SubjectQueue queue, long nowMillis, boolean exceedsLimit) {
-    if (queue.isDropped()) {
-      return;
-    }
-    stopWaiting(queue);
-    boolean isPlaced = queue.placement.isInLine || queue.isBlocked();
-    SubjectQueue.Next next = isPlaced ? null : queue.next(nowMillis);
-    count(queue, queue.extraBytes());
-    if (isPlaced) {
-      return;
-    }
-    if (next != null && next.dueMillis() > nowMillis) {
-      queue.placement.wakeMillis = next.dueMillis();
-      waiting.add(queue);
-      waitingExtraBytes += queue.placement.countedBytes;
-      dropWaiting();
-    } else if (next != null && mayGetInLine(queue, exceedsLimit)) {
-      enqueue(queue);
-    } else if (queue.mayBeForgotten()) {
-      drop(queue);
-    }
-  }
-
-  /** Returns whether a queue may get in line; if not, makes sure that a scan finds it later. */
-  private boolean mayGetInLine(SubjectQueue queue, boolean exceedsLimit) {
-    // Without credit, a large queue gives way to a scan, which pauses until the sum is low enough.
-    boolean blocksScan =
-        !queue.hasCredit() && queue.placement.countedBytes > 0 && isScanning() && isHeavy();
-    if (blocksScan || !fits(queue, queue.hasCredit() ? 2 : 1)) {
-      scanRangeOf(queue.subject);
-      return false;
-    }
-    return exceedsLimit || hasRoomOrScans(queue.subject);
   }
 
   /**
-   * Returns whether a queue may stay in memory for leases that a worker claims. An earlier leader
-   * cannot have granted that much.
+   * Reads a page of each bucket whose index may have older work than memory. Returns whether it has
+   * read any.
    */
-  boolean mayBeClaimed(SubjectQueue queue) {
-    return fits(queue, 4);
+  boolean load(long nowMillis) {
+    long horizonMillis = horizonMillis(nowMillis);
+    boolean hasRead = false;
+    for (Bucket bucket : buckets) {
+      if (bucket.mustLoad(horizonMillis) && !busy.isFull()) {
+        loadPage(bucket, horizonMillis, nowMillis);
+        hasRead = true;
+      }
+    }
+    return hasRead;
   }
 
-  /** Returns whether a queue is small, or the others take less than a multiple of the limit. */
-  private boolean fits(SubjectQueue queue, int times) {
-    return queue.extraBytes() == 0
-        || extraBytes - queue.placement.countedBytes < times * limits.extraBytes();
+  boolean mustLoad(long nowMillis) {
+    long horizonMillis = horizonMillis(nowMillis);
+    return buckets.stream().anyMatch(bucket -> bucket.mustLoad(horizonMillis));
   }
 
-  private boolean isHeavy() {
-    return extraBytes >= limits.extraBytes();
+  private void loadPage(Bucket bucket, long horizonMillis, long nowMillis) {
+    int limit = Math.max(MIN_PAGE, PAGE / buckets.size());
+    List<Pending> page = reader.pending(requireNonNull(bucket.boundary), limit + 1);
+    // From here on, a queue that leaves memory moves the boundary back.
+    bucket.boundary = null;
+    for (int i = 0; i < page.size(); i++) {
+      Pending pending = page.get(i);
+      boolean hasNoRoom =
+          idle.isFull()
+              && !bucket.due.isEmpty()
+              && i > 0
+              && (idle.isOverdrawn()
+                  || pending.dueMillis() >= bucket.due.first().placement.dueMillis);
+      if (i == limit || pending.dueMillis() > horizonMillis || hasNoRoom) {
+        leaveToIndex(pending);
+        return;
+      }
+      if (!queues.containsKey(pending.subject())) {
+        admit(pending, reader.subject(pending.subject()), nowMillis);
+      }
+    }
   }
 
-  private void count(SubjectQueue queue, int bytes) {
-    extraBytes += bytes - queue.placement.countedBytes;
-    queue.placement.countedBytes = bytes;
+  /** Replaces a queue by one with another cursor. The old one is never leased from again. */
+  SubjectQueue replace(SubjectQueue old, Cursor cursor, long nowMillis) {
+    drop(old);
+    add(old.subject, cursor, nowMillis);
+    return load(old.subject, nowMillis);
   }
 
-  private void stopWaiting(SubjectQueue queue) {
-    if (queue.placement.wakeMillis != 0) {
-      waiting.remove(queue);
-      waitingExtraBytes -= queue.placement.countedBytes;
-      queue.placement.wakeMillis = 0;
+  /** Drops a subject's queue, so that the store decides again. Returns it; null if it had none. */
+  @Nullable SubjectQueue discard(Subject subject) {
+    SubjectQueue queue = queues.get(subject);
+    if (queue != null) {
+      drop(queue);
+      Optional.ofNullable(reader.pending(group, subject)).ifPresent(this::leaveToIndex);
+    }
+    return queue;
+  }
+
+  /** Puts a queue where it belongs after a change: in a line, or out of memory. */
+  void place(SubjectQueue queue, long nowMillis) {
+    if (queue.isDropped()) {
+      return;
+    }
+    SubjectQueue.Next next = queue.isBlocked() ? null : queue.next(nowMillis);
+    count(queue, queue.mayBeForgotten() ? idle : busy, queue.heapBytes());
+    long dueMillis = next == null ? 0 : queue.dueSince(next);
+    Placement place = queue.placement;
+    if (next != null
+        && place.line != null
+        && place.dueMillis == dueMillis
+        && (place.line == waiting) == (dueMillis > nowMillis)) {
+      return;
+    }
+    leaveLine(queue);
+    place.dueMillis = dueMillis;
+    if (next == null) {
+      if (queue.mayBeForgotten()) {
+        drop(queue);
+      }
+    } else if (queue.mayBeForgotten() && isFar(dueMillis, nowMillis)) {
+      evict(queue);
+    } else {
+      place.sequence = sequence++;
+      place.line = dueMillis > nowMillis ? waiting : buckets.get(place.bucket).due;
+      place.line.add(queue);
+      ready += place.line == waiting ? 0 : 1;
+      if (shares != null && place.line != waiting) {
+        shares.add(queue);
+      }
+    }
+  }
+
+  private void leaveLine(SubjectQueue queue) {
+    NavigableSet<SubjectQueue> line = queue.placement.line;
+    if (line != null) {
+      queue.placement.line = null;
+      line.remove(queue);
+      ready -= line == waiting ? 0 : 1;
+      if (shares != null && line != waiting) {
+        shares.remove(queue);
+      }
+    }
+  }
+
+  private static void count(SubjectQueue queue, MemoryBudget.@Nullable Account account, int bytes) {
+    Placement place = queue.placement;
+    if (place.account != null) {
+      place.account.add(-place.countedBytes);
+    }
+    if (account != null) {
+      account.add(bytes);
+    }
+    place.account = account;
+    place.countedBytes = bytes;
+  }
+
+  /** Leaves a queue to the index, after it has stored its due time there if necessary. */
+  private void evict(SubjectQueue queue) {
+    leaveLine(queue);
+    Pending pending = reader.pending(group, queue.subject);
+    boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
+    // The index refuses a time as long as a removed message comes first.
+    if (isExact || queue.isRemoved(queue.cursor.firstId())) {
+      drop(queue);
+      Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
+    } else {
+      steps.propose(queue, Step.schedule(queue.subject, queue.head(), queue.placement.dueMillis));
+      queue.awaitCommit();
+      count(queue, busy, queue.heapBytes());
     }
   }
 
   private void drop(SubjectQueue queue) {
-    stopWaiting(queue);
-    count(queue, 0);
+    leaveLine(queue);
+    count(queue, null, 0);
     queues.remove(queue.subject);
     queue.drop();
   }
 
-  private void enqueue(SubjectQueue queue) {
-    Share share =
-        shares.computeIfAbsent(
-            shareOf(queue.subject.name()), prefix -> new Share(prefix, new ArrayDeque<>(1)));
-    if (share.queues.isEmpty()) {
-      turns.add(share);
-    }
-    share.queues.add(queue);
-    queue.placement.isInLine = true;
-    inLine++;
-  }
-
-  /** Lets a queue continue the turn that a read or a delayed message interrupted. */
-  void resume(SubjectQueue queue) {
-    if (!queue.placement.isInLine) {
-      interrupted.add(queue);
-      queue.placement.isInLine = true;
-      inLine++;
+  /** Evicts the queues that are due last, until the others fit. Each bucket keeps its first one. */
+  void trim() {
+    trim(waiting, 0);
+    if (idle.isFull()) {
+      // The longest lines first, down to the average.
+      int keep = Math.max(1, ready / buckets.size());
+      buckets.forEach(bucket -> trim(bucket.due, keep));
+      buckets.forEach(bucket -> trim(bucket.due, 1));
     }
   }
 
-  /** Keeps a queue's place until {@link #resumePostponed}. */
-  void postpone(SubjectQueue queue) {
-    postponed.add(queue);
-    queue.placement.isInLine = true;
-    inLine++;
-  }
-
-  void resumePostponed() {
-    inLine -= postponed.size();
-    postponed.forEach(this::enqueue);
-    postponed.clear();
-  }
-
-  /**
-   * Returns the queue whose turn it is; null if none is in line. The caller must {@link #place} it
-   * afterwards.
-   */
-  @Nullable SubjectQueue poll() {
-    SubjectQueue queue = interrupted.poll();
-    if (queue == null) {
-      Share share = turns.poll();
-      if (share == null) {
-        return null;
-      }
-      queue = share.queues.remove();
-      if (share.queues.isEmpty()) {
-        shares.remove(share.prefix);
-      } else {
-        turns.add(share);
-      }
-    }
-    queue.placement.isInLine = false;
-    inLine--;
-    return queue;
-  }
-
-  /** Returns how many queues are in line for a worker. */
-  int ready() {
-    return inLine - postponed.size();
-  }
-
-  /** Puts the queues that are due in line, and obeys a limit that has fallen. */
-  void tick(long nowMillis) {
-    readableBytes = Math.min(MAX_READABLE_BYTES, readableBytes + READ_BYTES_A_TICK);
-    while (!waiting.isEmpty()
-        && waiting.first().placement.wakeMillis <= nowMillis
-        && inLine < limits.subjects()) {
-      place(waiting.first(), nowMillis);
-    }
-    if (scanMillis <= nowMillis) {
-      scanMillis = Long.MAX_VALUE;
-      scanAll();
-    }
-    dropWaiting();
-    for (int excess = ready() - 2 * limits.subjects(); excess > 0; excess--) {
-      place(Objects.requireNonNull(poll()), nowMillis);
-    }
-  }
-
-  /** Drops the queues that wait longest. Half of the extra bytes stay free for queues with work. */
-  private void dropWaiting() {
-    for (SubjectQueue queue = waiting.isEmpty() ? null : waiting.last(); queue != null; ) {
-      boolean tooMany = waiting.size() > limits.subjects();
-      if (!tooMany && waitingExtraBytes <= limits.extraBytes() / 2) {
-        return;
-      }
-      SubjectQueue earlier = waiting.lower(queue);
-      if (queue.mayBeForgotten() && (tooMany || queue.placement.countedBytes > 0)) {
-        scanMillis = Math.min(scanMillis, queue.placement.wakeMillis);
-        drop(queue);
+  private void trim(NavigableSet<SubjectQueue> line, int keep) {
+    SubjectQueue queue = line.isEmpty() ? null : line.last();
+    for (int left = line.size(); queue != null && left > keep && idle.isFull(); left--) {
+      SubjectQueue earlier = line.lower(queue);
+      if (queue.mayBeForgotten()) {
+        evict(queue);
       }
       queue = earlier;
     }
   }
 
-  /** Returns whether a subject may get in line; if not, makes sure that a scan finds it later. */
-  private boolean hasRoomOrScans(Subject subject) {
-    String share = shareOf(subject.name());
-    boolean isCrowded = isCrowded(share);
-    if (!isCrowded && inLine < limits.subjects()) {
-      return true;
-    }
-    if (isCrowded && (scans.size() < limits.subjects() || scans.containsKey(share))) {
-      scan(share);
-    } else {
-      scanRangeOf(subject);
-    }
-    return false;
-  }
-
-  private void scanRangeOf(Subject subject) {
-    group.prefixes().stream().filter(subject.name()::startsWith).forEach(this::scan);
-  }
-
   /**
-   * Returns whether a share has as many queues in line as are free for all, so that others always
-   * find room.
+   * Returns the queue whose turn it is; null if none is due, or the index must be read first. The
+   * caller must {@link #place} it afterwards.
    */
-  private boolean isCrowded(String prefix) {
-    Share share = group.settings().getFairnessDepth() == 0 ? null : shares.get(prefix);
-    return share != null && share.queues.size() >= limits.subjects() - inLine;
-  }
-
-  /**
-   * Returns the beginning of a name up to the dot at the fairness depth; the whole name if it has
-   * no such dot.
-   */
-  private String shareOf(String name) {
-    int end = 0;
-    for (int tokens = group.settings().getFairnessDepth(); tokens > 0; tokens--) {
-      end = name.indexOf('.', end) + 1;
-      if (end == 0) {
-        return name;
-      }
+  @Nullable SubjectQueue poll() {
+    NavigableSet<SubjectQueue> all = buckets.get(0).due;
+    SubjectQueue queue = shares != null ? shares.first() : all.isEmpty() ? null : all.first();
+    if (queue == null || buckets.get(queue.placement.bucket).mustLoad(0)) {
+      return null;
     }
-    return name.substring(0, end);
+    leaveLine(queue);
+    return queue;
   }
 
-  private void scan(String prefix) {
-    Scan scan = scans.computeIfAbsent(prefix, absent -> new Scan());
-    scan.repeats |= !scan.afterName.isEmpty();
+  /** Returns whether a polled queue must wait for others, if it has been due only since a time. */
+  boolean hasOlderWork(SubjectQueue queue, long millis) {
+    Bucket bucket = buckets.get(queue.placement.bucket);
+    return bucket.mayHaveWorkBefore(millis)
+        || (!bucket.due.isEmpty() && bucket.due.first().placement.dueMillis < millis);
   }
 
-  /** Returns how many queues it has in memory. */
-  int size() {
-    return queues.size();
-  }
-
-  boolean isScanning() {
-    return !scans.isEmpty();
-  }
-
-  /** Reads the next page of a scan that has room. Returns false if there is none. */
-  boolean scanOn(long nowMillis) {
-    String prefix =
-        inLine >= limits.subjects() || isHeavy() || readableBytes <= 0
-            ? null
-            : scans.keySet().stream()
-                .filter(each -> !isCrowded(shareOf(each)))
-                .findFirst()
-                .orElse(null);
-    if (prefix == null) {
-      return false;
+  /** Records that workers hold so many more batches and bytes of a subject; negative for fewer. */
+  void countLeases(Subject subject, int batches, int heapBytes) {
+    busy.add(heapBytes);
+    if (shares != null && batches != 0) {
+      shares.countBatches(subject, batches);
     }
-    Scan scan = Objects.requireNonNull(scans.remove(prefix));
-    Unsettled.Page page =
-        Unsettled.page(
-            reader,
-            group,
-            prefix,
-            scan.afterName,
-            Math.min(PAGE, limits.subjects()),
-            Math.min(Unsettled.PAGE_BYTES, limits.extraBytes() / 8));
-    readableBytes -= page.openBytes();
-    String lastName = admit(prefix, page, nowMillis);
-    if (lastName != null) {
-      scan.afterName = lastName;
-      scans.put(prefix, scan); // at the end, so that scans take turns
-    } else if (scan.repeats) {
-      scan(prefix);
-    }
-    return true;
   }
 
-  /** Returns the name after which the scan continues; null at the end of its range. */
-  private @Nullable String admit(String prefix, Unsettled.Page page, long nowMillis) {
-    for (Unsettled found : page.subjects()) {
-      String share = shareOf(found.subject().name());
-      if (isCrowded(share) && !prefix.startsWith(share)) {
-        scan(share);
-        return share + LAST_CHARACTER;
-      }
-      SubjectQueue queue =
-          queues.computeIfAbsent(
-              found.subject(), subject -> SubjectQueue.of(group, subject, found.cursor()));
-      queue.learnHead(found.state().head().messageId());
-      queue.renewCredit();
-      // A page may exceed the limits: a scan that dropped its own finds would never end.
-      place(queue, nowMillis, true);
+  /** Returns whether the group has no memory for more leases. */
+  boolean isFull() {
+    return busy.isFull();
+  }
+
+  /** Returns whether workers claim more than an earlier leader can have granted. */
+  boolean isOverdrawn() {
+    return busy.isOverdrawn();
+  }
+
+  /** Returns whether all queues would stay in memory with the messages that they read ahead. */
+  boolean mayReadAhead() {
+    return 2L * queues.size() * ReadAhead.MAX_BYTES < idle.limitBytes();
+  }
+
+  /** Returns how many queues are in line for a worker. */
+  int ready() {
+    return ready;
+  }
+
+  /** Puts the queues that have become due in line. */
+  void tick(long nowMillis) {
+    while (!waiting.isEmpty() && waiting.first().placement.dueMillis <= nowMillis) {
+      place(waiting.first(), nowMillis);
     }
-    return page.lastName();
   }
 
   /** Returns why no queue is in line, or would be for an idle worker. */
   GroupStatus.Idle idle() {
-    if (!postponed.isEmpty()) {
-      return GroupStatus.Idle.NEW_LEADER;
-    }
-    if (isScanning()) {
-      return GroupStatus.Idle.SEARCHING;
-    }
     if (queues.size() > waiting.size()) {
       return GroupStatus.Idle.SUBJECTS_BUSY;
     }
-    return waiting.isEmpty() && scanMillis == Long.MAX_VALUE
+    return waiting.isEmpty()
+            && buckets.stream().noneMatch(bucket -> bucket.mayHaveWorkBefore(Pending.NEVER))
         ? GroupStatus.Idle.NOTHING_NEW
         : GroupStatus.Idle.WAITING;
+  }
+
+  /** Frees its memory for other groups. */
+  void close() {
+    idle.close();
+    busy.close();
   }
 }

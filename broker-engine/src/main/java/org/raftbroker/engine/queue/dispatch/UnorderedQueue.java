@@ -1,12 +1,14 @@
 package org.raftbroker.engine.queue.dispatch;
 
 import java.util.Comparator;
+import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.SubjectState;
 
 /**
  * A subject with many batches at a time. Messages that have returned and are due go before new
@@ -16,23 +18,24 @@ final class UnorderedQueue extends SubjectQueue {
   /** Heap of an entry of {@link #returned}. */
   private static final int NEXT_BYTES = 40;
 
-  /** The heap of a few unsettled ids, which is a part of every queue's share. */
-  private static final int USUAL_BYTES = 128;
+  /** Open ids of a cursor that costs several times as much to read and write as a message. */
+  private static final int LARGE_CURSOR_BYTES = 1024;
 
   private final Group group;
 
+  private final long loadedMillis;
   // Unsettled ids below newId that no batch has. Entries that a batch or a claim has made obsolete
-  // are
-  // removed when they reach the front.
+  // are removed when they reach the front.
   private final Queue<Next> returned =
       new PriorityQueue<>(1, Comparator.comparingLong(Next::dueMillis).thenComparingLong(Next::id));
 
   // The lowest id that was never considered.
   private long newId;
 
-  UnorderedQueue(Group group, Subject subject, Cursor cursor) {
+  UnorderedQueue(Group group, Subject subject, Cursor cursor, long nowMillis) {
     super(subject, cursor);
     this.group = group;
+    this.loadedMillis = nowMillis;
   }
 
   @Override
@@ -49,8 +52,7 @@ final class UnorderedQueue extends SubjectQueue {
 
   private void passKnownIds() {
     if (newId <= cursor.passedId()) {
-      cursor.open(newId).forEach(open -> returned.add(new Next(open.id(), open.dueMillis())));
-      learnHead(cursor.passedId());
+      cursor.open(newId).forEach(open -> returned.add(new Next(open.id(), dueMillis(open.id()))));
       newId = cursor.passedId() + 1;
     }
     while (isTaken(newId)) {
@@ -59,8 +61,38 @@ final class UnorderedQueue extends SubjectQueue {
   }
 
   @Override
-  int extraBytes() {
-    return Math.max(0, cursor.openBytes() + NEXT_BYTES * returned.size() - USUAL_BYTES);
+  int heapBytes() {
+    return super.heapBytes() + NEXT_BYTES * returned.size();
+  }
+
+  /**
+   * Lets a large cursor go first with all that was due when it was read. Otherwise it would be read
+   * and written again for each message.
+   */
+  @Override
+  long dueSince(Next next) {
+    boolean goesFirst =
+        cursor.openBytes() >= LARGE_CURSOR_BYTES
+            && next.dueMillis() > 0
+            && next.dueMillis() <= loadedMillis;
+    return goesFirst ? 0 : super.dueSince(next);
+  }
+
+  @Override
+  void learn(SubjectState state, long nowMillis) {
+    boolean hasLostMessages = state.firstId() > Math.max(firstKeptId(), cursor.firstId());
+    super.learn(state, nowMillis);
+    if (hasLostMessages) {
+      List<Next> removed = returned.stream().filter(next -> isRemoved(next.id())).toList();
+      returned.removeIf(next -> isRemoved(next.id()));
+      removed.forEach(next -> returned.add(new Next(next.id(), 0)));
+    }
+  }
+
+  /** Its cursor may know of a message before the dispatcher has learned of it. */
+  @Override
+  long head() {
+    return Math.max(super.head(), cursor.passedId());
   }
 
   @Override

@@ -1,14 +1,17 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.util.Collection;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.dispatch.AttachedWorker.Registration;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
-import org.raftbroker.proto.GroupStatus;
 
 /** The workers of one group, and whose turn it is. Only touched on the dispatcher's thread. */
 final class Workers {
@@ -18,18 +21,28 @@ final class Workers {
    */
   private static final int MAX_TRANSIT_BYTES = 16 << 20;
 
+  private final LeaderTerm term;
+  private final Sessions sessions;
   private final Runnable wake;
   // Includes workers without a link that still hold batches.
   private final Map<Long, AttachedWorker> bySession = new LinkedHashMap<>();
   // Those that had room when they changed last.
   private final Set<AttachedWorker> line = new LinkedHashSet<>();
 
-  Workers(Runnable wake) {
+  private boolean isIsolating;
+
+  Workers(LeaderTerm term, Sessions sessions, Runnable wake) {
+    this.term = term;
+    this.sessions = sessions;
     this.wake = wake;
   }
 
   boolean isEmpty() {
     return bySession.isEmpty();
+  }
+
+  Collection<AttachedWorker> all() {
+    return bySession.values();
   }
 
   int connected() {
@@ -55,6 +68,50 @@ final class Workers {
     return previous;
   }
 
+  /** Lets a worker receive batches as soon as the next leader would wait for it. */
+  void register(AttachedWorker worker) {
+    if (worker.registration == Registration.NONE
+        && sessions.register(
+            worker,
+            () -> {
+              worker.registration = Registration.DONE;
+              changed(worker);
+            })) {
+      worker.registration = Registration.PROPOSED;
+    }
+  }
+
+  /**
+   * Stops new batches for up to half of the workers, as long as suspects wait. Returns one of them
+   * that holds nothing; null if none does yet.
+   */
+  @Nullable AttachedWorker isolate(int suspects) {
+    if (suspects == 0) {
+      if (isIsolating) {
+        bySession.values().stream().filter(AttachedWorker::endIsolation).forEach(this::changed);
+        isIsolating = bySession.values().stream().anyMatch(AttachedWorker::isIsolated);
+      }
+      return null;
+    }
+    isIsolating = true;
+    List<AttachedWorker> able =
+        bySession.values().stream()
+            .filter(AttachedWorker::mayBeIsolated)
+            .sorted(Comparator.comparingInt(AttachedWorker::messages))
+            .toList();
+    long missing =
+        Math.min(suspects, (able.size() + 1) / 2)
+            - able.stream().filter(AttachedWorker::isIsolated).count();
+    for (AttachedWorker worker : able) {
+      // An idle worker is always worth it: the others may have long jobs.
+      boolean isFirstIdle = worker == able.get(0) && worker.messages() == 0;
+      if (!worker.isIsolated() && (missing-- > 0 || isFirstIdle)) {
+        worker.isolate();
+      }
+    }
+    return able.stream().filter(AttachedWorker::isAlone).findFirst().orElse(null);
+  }
+
   /** Records that a worker may have room, or a frame to send. */
   void changed(AttachedWorker worker) {
     if (worker.hasRoom()) {
@@ -73,12 +130,14 @@ final class Workers {
     return false;
   }
 
-  /** Returns the worker that {@link #hasRoom} has found, and moves it to the end of the line. */
-  AttachedWorker next() {
-    AttachedWorker first = line.iterator().next();
-    line.remove(first);
-    line.add(first);
-    return first;
+  /** Returns the worker that {@link #hasRoom} has found. */
+  AttachedWorker first() {
+    return line.iterator().next();
+  }
+
+  void moveToEnd(AttachedWorker worker) {
+    line.remove(worker);
+    line.add(worker);
   }
 
   /** Returns how many more bytes may be on their way to the workers. */
@@ -97,7 +156,7 @@ final class Workers {
   void offerWork(int ready) {
     int unoffered = ready;
     for (AttachedWorker worker : bySession.values()) {
-      if (ready == 0) {
+      if (ready == 0 || worker.isIsolated()) {
         worker.returnSlots();
       } else if (worker.isAsked() || (unoffered > 0 && worker.offerWork())) {
         unoffered--;
@@ -105,19 +164,33 @@ final class Workers {
     }
   }
 
-  /** Forgets the workers that are gone and hold nothing. */
-  void tick() {
-    bySession.values().removeIf(worker -> worker.isClosed() && worker.tokens().isEmpty());
+  /**
+   * Closes silent links, and forgets the workers that are gone and hold nothing.
+   *
+   * @param pausedNanos for how long this node has just stood still
+   */
+  void tick(long pausedNanos) {
+    for (Iterator<AttachedWorker> each = bySession.values().iterator(); each.hasNext(); ) {
+      AttachedWorker worker = each.next();
+      worker.excuse(pausedNanos);
+      worker.stopAwaitingSlots();
+      if (worker.hasTimedOut(term.nanos())) {
+        worker.close(Refusals.noLeader(term.shard.number(), "it has not heard of this worker"));
+      }
+      if (!worker.isClosed()) {
+        register(worker);
+      } else if (worker.tokens().isEmpty()) {
+        each.remove();
+        if (!worker.isDurable()) {
+          sessions.unregister(worker);
+        }
+      }
+    }
     line.removeIf(AttachedWorker::isClosed);
-    bySession.values().forEach(AttachedWorker::stopAwaitingSlots);
-  }
-
-  void report(GroupStatus status) {
-    bySession.values().forEach(worker -> worker.status(status));
   }
 
   void flush() {
-    bySession.values().forEach(AttachedWorker::flush);
+    bySession.values().forEach(worker -> worker.flush(term.heldUntilNanos()));
   }
 
   void close(BrokerException reason) {

@@ -1,0 +1,166 @@
+package org.raftbroker.engine.queue.dispatch;
+
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.peer.OldestMessage;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.Scheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the oldest due message of each group of a shard, also of those without workers. It reads
+ * only the front of the index of pending work. Any thread; nothing blocks.
+ */
+final class BacklogAges {
+  private static final Logger log = LoggerFactory.getLogger(BacklogAges.class);
+
+  private static final Duration PERIOD = Duration.ofSeconds(5);
+
+  /** After a group, the next one waits this many times as long as it took. */
+  private static final int PAUSE_FACTOR = 10;
+
+  private static final int PAGE = 16;
+
+  private final ReplicatedShard shard;
+  private final InstantSource clock;
+  private final Scheduler threads;
+  private final Map<Long, OldestMessage> byEpoch = new ConcurrentHashMap<>();
+  // Searches that callers wait for and that have not begun, by epoch. Callers share them.
+  private final Map<Long, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
+
+  BacklogAges(ReplicatedShard shard, InstantSource clock, Scheduler threads) {
+    this.shard = shard;
+    this.clock = clock;
+    this.threads = threads;
+  }
+
+  void start() {
+    threads.schedule(PERIOD, this::measureAll);
+  }
+
+  /** Returns the result of the last search; an empty one without a backlog. */
+  OldestMessage last(Group group) {
+    OldestMessage oldest = group.progress().backlog() == 0 ? null : byEpoch.get(group.epoch());
+    return oldest == null ? OldestMessage.getDefaultInstance() : oldest;
+  }
+
+  /** Completes after a search that began after this call. */
+  CompletableFuture<Void> measureNow(Group group) {
+    CompletableFuture<Void> own = new CompletableFuture<>();
+    CompletableFuture<Void> shared = wanted.putIfAbsent(group.epoch(), own);
+    if (shared == null) {
+      threads.execute(
+          () -> {
+            wanted.remove(group.epoch());
+            attempt(() -> measure(group));
+            own.complete(null);
+          });
+    }
+    return (shared == null ? own : shared).copy();
+  }
+
+  private void measureAll() {
+    Queue<Group> groups = new ArrayDeque<>();
+    if (shard.leads()) {
+      attempt(() -> groups.addAll(shard.reader().groups("", Integer.MAX_VALUE)));
+    }
+    groups.removeIf(group -> group.progress().backlog() == 0);
+    byEpoch.keySet().retainAll(groups.stream().map(Group::epoch).collect(Collectors.toSet()));
+    measureNext(groups);
+  }
+
+  private void measureNext(Queue<Group> groups) {
+    Group next = groups.poll();
+    if (next == null) {
+      start();
+      return;
+    }
+    long beginNanos = threads.nanoTime();
+    attempt(() -> measure(next));
+    threads.schedule(
+        Duration.ofNanos(PAUSE_FACTOR * (threads.nanoTime() - beginNanos)),
+        () -> measureNext(groups));
+  }
+
+  private void attempt(Runnable read) {
+    try {
+      read.run();
+    } catch (StoreException | BrokerException | CompletionException e) {
+      log.atDebug()
+          .setCause(e)
+          .addKeyValue("shard", shard.number())
+          .log("cannot find the oldest message of a group; the last one applies");
+    } catch (RuntimeException e) {
+      log.atError()
+          .setCause(e)
+          .addKeyValue("shard", shard.number())
+          .log("finding the oldest message of a group failed unexpectedly");
+    }
+  }
+
+  /** The index has lower bounds, so this reads on until no entry can be older than the best. */
+  private void measure(Group group) {
+    long nowMillis = clock.millis();
+    long oldestMillis = nowMillis;
+    String subject = "";
+    for (int bucket = 0; bucket < group.buckets(); bucket++) {
+      Pending from = Pending.start(group.epoch(), bucket);
+      while (from != null && from.dueMillis() < oldestMillis) {
+        List<Pending> page = shard.reader().pending(from, PAGE + 1);
+        for (Pending pending : page.subList(0, Math.min(PAGE, page.size()))) {
+          long dueMillis =
+              pending.dueMillis() < oldestMillis ? dueMillis(group, pending) : oldestMillis;
+          if (dueMillis < oldestMillis) {
+            oldestMillis = dueMillis;
+            subject = pending.subject().name();
+          }
+        }
+        from = page.size() > PAGE ? page.get(PAGE) : null;
+      }
+    }
+    byEpoch.put(
+        group.epoch(),
+        OldestMessage.newBuilder()
+            .setAgeMillis(nowMillis - oldestMillis)
+            .setSubject(subject)
+            .build());
+  }
+
+  /** Returns since when a subject's first unsettled message has been due. */
+  private long dueMillis(Group group, Pending pending) {
+    Subject subject = pending.subject();
+    Cursor cursor = shard.reader().cursor(group, subject);
+    long firstId =
+        cursor.isStarted()
+            ? cursor.firstId()
+            : shard.firstIdHere(subject, group.startMillis()).join();
+    StoredMessage stored = shard.reader().message(subject, firstId);
+    long dueMillis = pending.dueMillis();
+    for (StoredMessage first :
+        stored != null ? List.of(stored) : shard.readHere(subject, firstId, 1).join().messages()) {
+      dueMillis = Math.max(dueMillis, MessageFrame.publishedAtMillis(first.frame()));
+      // In an unordered group, later messages do not wait for a delayed one.
+      if (group.isOrdered()) {
+        dueMillis = Math.max(dueMillis, MessageFrame.deliverAtMillis(first.frame()));
+      }
+    }
+    return dueMillis;
+  }
+}

@@ -1,0 +1,70 @@
+package org.raftbroker.engine.queue.dispatch;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The messages that wait for a worker which holds nothing else. Only if that worker dies, too, does
+ * their attempt count. Kafka's share groups also deliver a suspect alone (apache/kafka#20837). Only
+ * touched on the dispatcher's thread.
+ */
+final class Suspects {
+  private static final Duration READ_RETRY = Duration.ofSeconds(1);
+
+  private final LeaderTerm term;
+  private final Cursors cursors;
+  private final BatchReader reader;
+  private final Workers workers;
+  private final Leases leases;
+  private final Queue<Suspect> waiting = new ArrayDeque<>();
+  // They keep no content, so it is read again for one at a time.
+  private boolean isReading;
+
+  private record Suspect(SubjectQueue queue, long id) {}
+
+  Suspects(LeaderTerm term, Cursors cursors, BatchReader reader, Workers workers, Leases leases) {
+    this.term = term;
+    this.cursors = cursors;
+    this.reader = reader;
+    this.workers = workers;
+    this.leases = leases;
+  }
+
+  void add(SubjectQueue queue, long id) {
+    queue.take(id);
+    waiting.add(new Suspect(queue, id));
+  }
+
+  /** Isolates workers as needed, and gives the next suspect to one that is ready. */
+  void serve(BooleanSupplier mayLease) {
+    AttachedWorker worker = workers.isolate(mayLease.getAsBoolean() ? waiting.size() : 0);
+    if (worker == null || isReading) {
+      return;
+    }
+    Suspect next = waiting.element();
+    isReading = true;
+    term.when(
+        reader.readOne(next.queue, next.id),
+        (read, failure) -> {
+          if (read == null) {
+            term.later(READ_RETRY, () -> isReading = false);
+            return;
+          }
+          isReading = false;
+          if (worker.isAlone() && mayLease.getAsBoolean()) {
+            waiting.remove();
+            next.queue.giveBack(next.id);
+            // Otherwise, the queue's next turn skips the message.
+            read.filter(message -> !message.isExpiredAt(term.millis()))
+                .filter(
+                    message ->
+                        !next.queue.isDropped() && next.queue.cursor.unsettled(next.id) != null)
+                .ifPresent(message -> leases.grant(next.queue, List.of(message), worker));
+          }
+          cursors.changed(next.queue);
+        });
+  }
+}

@@ -1,0 +1,175 @@
+package org.raftbroker.engine.retention;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+import static java.util.concurrent.CompletableFuture.failedFuture;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.admin.SetRetentionResponse;
+import org.raftbroker.proto.peer.GroupRequest;
+import org.raftbroker.proto.peer.GroupResponse;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.command.Command.ReplaceRetention;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.time.Scheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The cluster's retention policies. A change goes to shard 0 first, and is then copied to the
+ * others. If a node dies in between, the leader of each shard repairs its copy. Any thread; nothing
+ * blocks. Futures fail with a {@link BrokerException}.
+ *
+ * @param ask asks the leader of a shard
+ */
+public record RetentionPolicies(
+    String selfId,
+    Shards shards,
+    BiFunction<Integer, GroupRequest.Builder, CompletableFuture<GroupResponse>> ask,
+    Scheduler scheduler) {
+  private static final Logger log = LoggerFactory.getLogger(RetentionPolicies.class);
+
+  private static final int MAX_ATTEMPTS = 20;
+  private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
+
+  /** Returns the policies in the order in which they apply. */
+  public CompletableFuture<List<RetentionPolicy>> list() {
+    return read(0).thenApply(Retention::policies);
+  }
+
+  private CompletableFuture<Retention> read(int shard) {
+    return ask.apply(shard, GroupRequest.newBuilder().setRetention(true))
+        .thenApply(answer -> Retention.of(answer.getRetention()));
+  }
+
+  /** Sets a checked policy; fails with {@link Reason#RETENTION_INVALID} if there are too many. */
+  public CompletableFuture<Void> set(RetentionPolicy policy) {
+    return change(
+        MAX_ATTEMPTS,
+        before -> {
+          Retention after = before.with(policy);
+          if (after.policies().size() > Retention.MAX_POLICIES) {
+            throw new BrokerException(
+                Reason.RETENTION_INVALID,
+                "the cluster has %s retention policies, which is the limit; delete one, or use wider patterns"
+                    .formatted(Retention.MAX_POLICIES));
+          }
+          return after;
+        });
+  }
+
+  /** Deletes the policy of a pattern; fails with {@link Reason#RETENTION_NOT_FOUND}. */
+  public CompletableFuture<Void> delete(SubjectPattern subjects) {
+    return change(
+        MAX_ATTEMPTS,
+        before -> {
+          Retention after = before.without(subjects);
+          if (after.policies().equals(before.policies())) {
+            throw new BrokerException(
+                Reason.RETENTION_NOT_FOUND,
+                "no retention policy has the pattern \"%s\"; \"brokerctl retention list\" shows those that exist"
+                    .formatted(subjects));
+          }
+          return after;
+        });
+  }
+
+  private CompletableFuture<Void> change(int attempts, UnaryOperator<Retention> change) {
+    if (attempts == 0) {
+      return failedFuture(
+          new BrokerException(
+              Reason.CONFLICT, "other changes of the policies came first each time; retry later"));
+    }
+    return read(0)
+        .thenApply(change)
+        .thenCompose(
+            after ->
+                write(0, after)
+                    .thenCompose(
+                        isFirst ->
+                            isFirst
+                                ? CompletableFuture.allOf(
+                                    IntStream.range(1, shards.all().size())
+                                        .mapToObj(shard -> write(shard, after))
+                                        .toArray(CompletableFuture[]::new))
+                                : change(attempts - 1, change)));
+  }
+
+  /** Returns false if the shard has this version or a later one. */
+  private CompletableFuture<Boolean> write(int shard, Retention retention) {
+    return shards
+        .get(shard)
+        .submit(new ReplaceRetention(retention.version(), retention.policies()))
+        .thenApply(done -> done != 0);
+  }
+
+  /** Returns what a policy would remove now. */
+  public CompletableFuture<SetRetentionResponse> preview(RetentionPolicy policy) {
+    return IntStream.range(0, shards.all().size())
+        .mapToObj(
+            shard ->
+                ask.apply(shard, GroupRequest.newBuilder().setPreview(policy.toProto()))
+                    .thenApply(GroupResponse::getPreview))
+        .reduce((one, other) -> one.thenCombine(other, RetentionPolicies::sum))
+        .orElseThrow();
+  }
+
+  private static SetRetentionResponse sum(SetRetentionResponse one, SetRetentionResponse other) {
+    return SetRetentionResponse.newBuilder()
+        .setSubjects(one.getSubjects() + other.getSubjects())
+        .setRemovedMessages(one.getRemovedMessages() + other.getRemovedMessages())
+        .setRemovedBytes(one.getRemovedBytes() + other.getRemovedBytes())
+        .setForgottenSubjects(one.getForgottenSubjects() + other.getForgottenSubjects())
+        .setPartial(one.getPartial() || other.getPartial())
+        .build();
+  }
+
+  /**
+   * Begins to compare the copies in the shards that this node leads with the original, until its
+   * scheduler is closed.
+   */
+  public void startRepairs() {
+    IntStream.range(1, shards.all().size()).forEach(this::repairLater);
+  }
+
+  private void repairLater(int shard) {
+    var unused =
+        scheduler
+            .after(REPAIR_PERIOD)
+            .thenCompose(
+                due ->
+                    selfId.equals(shards.get(shard).leaderId())
+                        ? repair(shard)
+                        : completedFuture(false))
+            .whenComplete(
+                (repaired, failure) -> {
+                  if (failure != null) {
+                    log.atDebug()
+                        .setCause(failure)
+                        .addKeyValue("shard", shard)
+                        .log("cannot compare the retention policies with shard 0; retrying");
+                  }
+                  repairLater(shard);
+                });
+  }
+
+  private CompletableFuture<Boolean> repair(int shard) {
+    return read(shard)
+        .thenCompose(
+            copy ->
+                read(0)
+                    .thenCompose(
+                        original ->
+                            copy.version() < original.version()
+                                ? write(shard, original)
+                                : completedFuture(false)));
+  }
+}

@@ -1,0 +1,41 @@
+package org.raftbroker.engine.retention;
+
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+
+/** Reads the subjects of some patterns page by page, and some others with the same prefixes. */
+final class SubjectWalk {
+  /** Some milliseconds. */
+  static final int PAGE = 1_000;
+
+  private final ShardReader reader;
+  private final Queue<String> prefixes;
+  private String afterName = "";
+
+  SubjectWalk(ShardReader reader, List<RetentionPolicy> policies) {
+    this.reader = reader;
+    this.prefixes =
+        new ArrayDeque<>(
+            SubjectPattern.separate(policies.stream().map(policy -> policy.subjects().prefix())));
+  }
+
+  boolean hasNext() {
+    return !prefixes.isEmpty();
+  }
+
+  /** Reads the disk. */
+  List<KnownSubject> next() {
+    List<KnownSubject> page = reader.subjects(prefixes.element(), afterName, PAGE);
+    if (page.size() < PAGE) {
+      prefixes.remove();
+    } else {
+      afterName = page.get(PAGE - 1).subject().name();
+    }
+    return page;
+  }
+}

@@ -1,0 +1,217 @@
+package org.raftbroker.engine.retention;
+
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command.ApplyRetention;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.GroupChanges.CursorKey;
+import org.raftbroker.storage.RetentionPlan;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.SubjectState;
+import org.raftbroker.time.Scheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Proposes the subjects of one shard from which their policies remove something, while this node
+ * leads it. Subjects with settlements are collected for some seconds, so that a busy subject costs
+ * one removal for many messages. A walk over all subjects of the policies finds the rest: after an
+ * election, after a change, and regularly if time alone can make a subject due.
+ *
+ * <p>Its tasks run one after the other. {@link #onChanged} is for the apply thread.
+ */
+final class Sweeper {
+  private static final Logger log = LoggerFactory.getLogger(Sweeper.class);
+
+  private static final Duration PERIOD = Duration.ofSeconds(1);
+  private static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  /** About two megabytes. A walk finds what does not fit. */
+  private static final int MAX_COLLECTED = 32_768;
+
+  /** After a page of a walk, the next one waits this many times as long as it took. */
+  private static final int PAUSE_FACTOR = 3;
+
+  /** A subject is removed or forgotten late by up to this part of its limit, or an hour. */
+  private static final int WALKS_PER_LIMIT = 4;
+
+  private static final long MAX_WALK_PAUSE_SECONDS = 3_600;
+
+  private final ReplicatedShard shard;
+  private final ShardReader reader;
+  private final InstantSource clock;
+  private final Scheduler thread;
+  private final Set<Subject> settled = ConcurrentHashMap.newKeySet();
+  private volatile boolean isCollecting;
+  private volatile boolean mustWalk = true;
+  private volatile long version;
+
+  private final Queue<Subject> due = new ArrayDeque<>();
+  private long collectedNanos;
+  private @Nullable SubjectWalk walk;
+  private long walkedNanos;
+
+  Sweeper(ReplicatedShard shard, InstantSource clock, Scheduler thread) {
+    this.shard = shard;
+    this.reader = shard.reader();
+    this.clock = clock;
+    this.thread = thread;
+  }
+
+  void start() {
+    collectedNanos = thread.nanoTime();
+    later(PERIOD);
+  }
+
+  void onChanged(Changes changes) {
+    Retention policies = changes.kept().policies();
+    // A group that ends or seeks may have kept messages, and it leaves no cursors.
+    if (!changes.groups().endedEpochs().isEmpty()
+        || (policies != null && policies.version() != version)) {
+      mustWalk = true;
+    }
+    if (isCollecting) {
+      for (Map.Entry<CursorKey, Cursor> moved : changes.groups().cursors().entrySet()) {
+        if (settled.size() >= MAX_COLLECTED) {
+          mustWalk = true;
+        } else if (moved.getValue().isStarted()) {
+          settled.add(moved.getKey().subject());
+        }
+      }
+    }
+  }
+
+  private void later(Duration delay) {
+    thread.schedule(
+        delay,
+        () -> {
+          try {
+            step();
+          } catch (StoreException e) {
+            retry(e); // the replica has stopped, and has reported why
+          }
+        });
+  }
+
+  private void retry(Throwable failure) {
+    log.atDebug()
+        .setCause(failure)
+        .addKeyValue("shard", shard.number())
+        .log("cannot apply the retention policies; retrying");
+    mustWalk = true;
+    later(PERIOD);
+  }
+
+  private void step() {
+    Retention retention = shard.leads() ? reader.retention() : Retention.NONE;
+    isCollecting = retention.policies().stream().anyMatch(RetentionPolicy::removeSettled);
+    if (retention.policies().isEmpty()) {
+      mustWalk = true;
+      walk = null;
+      settled.clear();
+      due.clear();
+      later(PERIOD);
+      return;
+    }
+    long beginNanos = thread.nanoTime();
+    collect(retention, beginNanos);
+    if (walk == null && (mustWalk || isWalkDue(retention, beginNanos))) {
+      mustWalk = false;
+      version = retention.version();
+      walk = new SubjectWalk(reader, retention.policies());
+    }
+    // A page of each kind, so that neither can starve the other.
+    List<Subject> subjects = new ArrayList<>();
+    while (!due.isEmpty() && subjects.size() < SubjectWalk.PAGE) {
+      subjects.add(due.remove());
+    }
+    if (walk != null) {
+      walk.next().stream()
+          .filter(known -> isDue(known, retention))
+          .forEach(known -> subjects.add(known.subject()));
+      walk = walk.hasNext() ? walk : null;
+      walkedNanos = thread.nanoTime();
+    }
+    Duration pause =
+        !due.isEmpty()
+            ? Duration.ZERO
+            : walk == null ? PERIOD : Duration.ofNanos(PAUSE_FACTOR * (walkedNanos - beginNanos));
+    if (subjects.isEmpty()) {
+      later(pause);
+      return;
+    }
+    var unused =
+        shard
+            .propose(new ApplyRetention(subjects))
+            .whenComplete(
+                (outcome, failure) -> {
+                  if (failure == null) {
+                    later(pause);
+                  } else {
+                    retry(failure);
+                  }
+                });
+  }
+
+  private void collect(Retention retention, long nowNanos) {
+    boolean isTime =
+        nowNanos - collectedNanos >= COLLECT_NANOS || settled.size() >= MAX_COLLECTED / 2;
+    if (isTime && due.isEmpty()) {
+      collectedNanos = nowNanos;
+      for (Subject subject : new TreeSet<>(settled)) {
+        settled.remove(subject);
+        RetentionPolicy policy = retention.policy(subject);
+        if (policy != null && policy.removeSettled()) {
+          due.add(subject);
+        }
+      }
+    }
+  }
+
+  private boolean isWalkDue(Retention retention, long nowNanos) {
+    long restedSeconds = TimeUnit.NANOSECONDS.toSeconds(nowNanos - walkedNanos);
+    return retention.policies().stream()
+        .flatMapToInt(
+            policy -> IntStream.of(policy.forgetAfterSeconds(), policy.limits().maxAgeSeconds()))
+        .anyMatch(
+            seconds ->
+                seconds > 0
+                    && restedSeconds
+                        >= Math.min(seconds / WALKS_PER_LIMIT, MAX_WALK_PAUSE_SECONDS));
+  }
+
+  private boolean isDue(KnownSubject known, Retention retention) {
+    RetentionPolicy policy = retention.policy(known.subject());
+    if (policy == null) {
+      return false;
+    }
+    SubjectState state = known.state();
+    SubjectSettings limits = known.settings().orElse(policy.limits());
+    RetentionPlan plan = RetentionPlan.of(known, policy, reader, reader.archive(), clock.millis());
+    return plan.forgets()
+        || plan.upToId() >= state.firstId()
+        || (limits.maxMessages() > 0 && state.kept().messages() > limits.maxMessages())
+        || (limits.maxBytes() > 0
+            && state.stored().bytes() + state.archived().bytes() > limits.maxBytes())
+        || RetentionPlan.mayOutliveMaxAge(state, policy, retention);
+  }
+}

@@ -1,0 +1,38 @@
+package org.raftbroker.engine.retention;
+
+import java.time.InstantSource;
+import java.util.List;
+import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.time.Scheduler;
+
+/** This node's sweepers, one for each shard, on one thread. Any thread; nothing blocks. */
+public final class Sweepers implements ApplyListener, AutoCloseable {
+  private final Scheduler thread;
+  private final List<Sweeper> byShard;
+
+  /**
+   * Starts nothing yet.
+   *
+   * @param clock the time of the cluster
+   */
+  public Sweepers(List<ReplicatedShard> shards, InstantSource clock, Scheduler scheduler) {
+    thread = scheduler.fork("retention", 1);
+    byShard = shards.stream().map(shard -> new Sweeper(shard, clock, thread)).toList();
+  }
+
+  public void start() {
+    byShard.forEach(Sweeper::start);
+  }
+
+  @Override
+  public void onChanged(int shard, Changes changes) {
+    byShard.get(shard).onChanged(changes);
+  }
+
+  @Override
+  public void close() {
+    thread.close();
+  }
+}

@@ -1,0 +1,43 @@
+package org.raftbroker.group;
+
+import java.util.Arrays;
+import org.raftbroker.message.Subject;
+
+/**
+ * An entry of the index of pending work: a group has unsettled messages in a subject. Entries are
+ * ordered as their rows are.
+ *
+ * @param bucket see {@link Group#bucket}
+ * @param dueMillis no message is due earlier; since the Unix epoch. Settlements do not raise it,
+ *     only a {@code SCHEDULE} step does
+ */
+public record Pending(long epoch, int bucket, long dueMillis, Subject subject)
+    implements Comparable<Pending> {
+
+  /** The due time of a subject that a dead letter has stopped. */
+  public static final long NEVER = Long.MAX_VALUE;
+
+  private static final Subject NO_NAME = Subject.accepted("");
+
+  public static Pending of(Group group, Subject subject, long dueMillis) {
+    return new Pending(group.epoch(), group.bucket(subject), dueMillis, subject);
+  }
+
+  /** Returns the place before all entries of a bucket. */
+  public static Pending start(long epoch, int bucket) {
+    return new Pending(epoch, bucket, 0, NO_NAME);
+  }
+
+  @Override
+  public int compareTo(Pending other) {
+    if (epoch != other.epoch) {
+      return Long.compare(epoch, other.epoch);
+    }
+    if (bucket != other.bucket) {
+      return Integer.compare(bucket, other.bucket);
+    }
+    return dueMillis != other.dueMillis
+        ? Long.compare(dueMillis, other.dueMillis)
+        : Arrays.compareUnsigned(subject.utf8(), other.subject.utf8());
+  }
+}

@@ -1,0 +1,121 @@
+package org.raftbroker.retention;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogRetention;
+
+/**
+ * The retention policies as one shard knows them. Shard 0 has the original, and the other shards
+ * have copies.
+ *
+ * @param version rises by one with each change of the policies
+ * @param policies a subject follows the first one that matches it
+ * @param changedAtMillis the log time at which this shard got this version
+ * @param floors by pattern, the highest id of the subjects that this shard has forgotten. They
+ *     outlive their policies, because ids must never repeat
+ */
+public record Retention(
+    long version, List<RetentionPolicy> policies, long changedAtMillis, Map<String, Long> floors) {
+
+  public static final Retention NONE = new Retention(0, List.of(), 0, Map.of());
+
+  /** Each publish is compared with all policies. */
+  public static final int MAX_POLICIES = 256;
+
+  public Retention {
+    policies = List.copyOf(policies);
+    floors = Map.copyOf(floors);
+  }
+
+  /** Returns the policy that a subject follows; null if none matches. */
+  public @Nullable RetentionPolicy policy(Subject subject) {
+    for (RetentionPolicy policy : policies) {
+      if (policy.subjects().matches(subject)) {
+        return policy;
+      }
+    }
+    return null;
+  }
+
+  /** Returns the settings that apply to a subject with these settings of its own. */
+  public SubjectSettings limits(Subject subject, SubjectSettings own) {
+    RetentionPolicy policy = policy(subject);
+    return policy == null ? own : own.orElse(policy.limits());
+  }
+
+  /** Returns an id that is at least as high as any that a subject had before it was forgotten. */
+  public long floor(Subject subject) {
+    long floor = 0;
+    for (Map.Entry<String, Long> each : floors.entrySet()) {
+      if (SubjectPattern.accepted(each.getKey()).matches(subject)) {
+        floor = Math.max(floor, each.getValue());
+      }
+    }
+    return floor;
+  }
+
+  /** Returns the next version, in which a policy has precedence over those that cover it. */
+  public Retention with(RetentionPolicy policy) {
+    List<RetentionPolicy> changed = new ArrayList<>(policies);
+    int index = 0;
+    while (index < changed.size() && !changed.get(index).subjects().covers(policy.subjects())) {
+      index++;
+    }
+    if (index < changed.size() && changed.get(index).subjects().equals(policy.subjects())) {
+      changed.set(index, policy);
+    } else {
+      changed.add(index, policy);
+    }
+    return new Retention(version + 1, changed, changedAtMillis, floors);
+  }
+
+  /** Returns the next version, without the policy of a pattern. */
+  public Retention without(SubjectPattern subjects) {
+    return new Retention(
+        version + 1,
+        policies.stream().filter(policy -> !policy.subjects().equals(subjects)).toList(),
+        changedAtMillis,
+        floors);
+  }
+
+  /** Returns this version after a subject of a pattern was forgotten with this highest id. */
+  public Retention withFloor(SubjectPattern subjects, long id) {
+    if (id <= floors.getOrDefault(subjects.toString(), 0L)) {
+      return this;
+    }
+    Map<String, Long> raised = new HashMap<>(floors);
+    raised.put(subjects.toString(), id);
+    return new Retention(
+        version,
+        policies,
+        changedAtMillis,
+        // Patterns can come and go for ever. One floor for all is higher than needed, but safe.
+        raised.size() <= 2 * MAX_POLICIES
+            ? raised
+            : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())));
+  }
+
+  public LogRetention toProto() {
+    return LogRetention.newBuilder()
+        .setVersion(version)
+        .addAllPolicies(policies.stream().map(RetentionPolicy::toProto).toList())
+        .setChangedAtMillis(changedAtMillis)
+        .putAllFloors(floors)
+        .build();
+  }
+
+  public static Retention of(LogRetention proto) {
+    return new Retention(
+        proto.getVersion(),
+        proto.getPoliciesList().stream().map(RetentionPolicy::of).toList(),
+        proto.getChangedAtMillis(),
+        proto.getFloorsMap());
+  }
+}

@@ -1,0 +1,49 @@
+package org.raftbroker.retention;
+
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogRetentionPolicy;
+import org.raftbroker.proto.log.LogSettings;
+
+/**
+ * What the subjects of a pattern keep.
+ *
+ * @param limits apply wherever a subject has no setting of its own
+ * @param removeSettled whether a message is removed once all groups have settled it
+ * @param forgetAfterSeconds for how long an empty subject keeps its rows; 0: for ever
+ */
+public record RetentionPolicy(
+    SubjectPattern subjects,
+    SubjectSettings limits,
+    boolean removeSettled,
+    int forgetAfterSeconds) {
+
+  public LogRetentionPolicy toProto() {
+    return LogRetentionPolicy.newBuilder()
+        .setSubjects(subjects.toString())
+        .setLimits(
+            LogSettings.newBuilder()
+                .setDefaultExpirationSeconds(limits.defaultExpirationSeconds())
+                .setMaxBodyBytes(limits.maxBodyBytes())
+                .setMaxMessages(limits.maxMessages())
+                .setMaxAgeSeconds(limits.maxAgeSeconds())
+                .setMaxBytes(limits.maxBytes()))
+        .setRemoveSettled(removeSettled)
+        .setForgetAfterSeconds(forgetAfterSeconds)
+        .build();
+  }
+
+  public static RetentionPolicy of(LogRetentionPolicy proto) {
+    LogSettings limits = proto.getLimits();
+    return new RetentionPolicy(
+        SubjectPattern.accepted(proto.getSubjects()),
+        new SubjectSettings(
+            limits.getDefaultExpirationSeconds(),
+            limits.getMaxBodyBytes(),
+            limits.getMaxMessages(),
+            limits.getMaxAgeSeconds(),
+            limits.getMaxBytes()),
+        proto.getRemoveSettled(),
+        proto.getForgetAfterSeconds());
+  }
+}

@@ -1,0 +1,188 @@
+package org.raftbroker.raft.apply;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
+import org.raftbroker.group.Progress;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.storage.GroupChanges;
+import org.raftbroker.storage.GroupChanges.CursorKey;
+import org.raftbroker.storage.GroupChanges.DeadLetterKey;
+import org.raftbroker.storage.GroupChanges.ReasonKey;
+import org.raftbroker.storage.GroupChanges.Resent;
+import org.raftbroker.storage.GroupChanges.Wakeup;
+import org.raftbroker.storage.GroupChanges.WorkerKey;
+import org.raftbroker.storage.GroupView;
+
+/**
+ * The rows of groups, seen through the changes that one entry has made so far. The progress of its
+ * groups is that before the entry; {@link #counts} has the current one.
+ */
+final class GroupEdits implements GroupView {
+  final Map<ReasonKey, Optional<String>> reasons = new LinkedHashMap<>();
+  final List<Resent> resent = new ArrayList<>();
+  final Map<WorkerKey, Optional<Long>> workers = new LinkedHashMap<>();
+  final List<Long> endedEpochs = new ArrayList<>();
+  final List<Long> endedGroups = new ArrayList<>();
+
+  private final GroupView view;
+  private final Map<String, Optional<Group>> replaced = new LinkedHashMap<>();
+  private final Map<String, Counts> counts = new LinkedHashMap<>();
+  private final Map<CursorKey, Cursor> cursors = new LinkedHashMap<>();
+  private final Map<CursorKey, Optional<Pending>> pending = new LinkedHashMap<>();
+  private final Map<DeadLetterKey, Optional<LogDeadLetter>> deadLetters = new LinkedHashMap<>();
+  // What was read from the view, because many messages of an entry share their subject.
+  private final Map<Subject, List<Group>> groupsBySubject = new HashMap<>();
+  private final Map<CursorKey, Optional<Pending>> storedPending = new HashMap<>();
+
+  /** The {@link Progress} of a group, while an entry changes it. */
+  static final class Counts {
+    long backlog;
+    long settled;
+    long removed;
+    long stoppedSubjects;
+    long deadLetters;
+    @Nullable String searchedName;
+
+    private Counts(Progress progress) {
+      backlog = progress.backlog();
+      settled = progress.settled();
+      removed = progress.removed();
+      stoppedSubjects = progress.stoppedSubjects();
+      deadLetters = progress.deadLetters();
+      searchedName = progress.searchedName();
+    }
+
+    Progress progress() {
+      return new Progress(backlog, settled, removed, stoppedSubjects, deadLetters, searchedName);
+    }
+  }
+
+  GroupEdits(GroupView view) {
+    this.view = view;
+  }
+
+  @Override
+  public @Nullable Group group(String name) {
+    return replaced.containsKey(name) ? replaced.get(name).orElse(null) : view.group(name);
+  }
+
+  /** Replaces a group with its progress; null deletes it. */
+  void replace(String name, @Nullable Group group) {
+    replaced.put(name, Optional.ofNullable(group));
+    counts.remove(name);
+    groupsBySubject.clear();
+  }
+
+  Counts counts(Group group) {
+    return counts.computeIfAbsent(group.name(), name -> new Counts(group.progress()));
+  }
+
+  @Override
+  public List<Group> groupsOf(Subject subject) {
+    List<Group> groups = groupsBySubject.get(subject);
+    if (groups == null) {
+      groups = replaced.isEmpty() ? view.groupsOf(subject) : withReplaced(subject);
+      if (!groups.isEmpty()) {
+        groupsBySubject.put(subject, groups);
+      }
+    }
+    return groups;
+  }
+
+  private List<Group> withReplaced(Subject subject) {
+    List<Group> groups = new ArrayList<>(view.groupsOf(subject));
+    groups.removeIf(group -> replaced.containsKey(group.name()));
+    for (Optional<Group> group : replaced.values()) {
+      group.filter(each -> each.covers(subject)).ifPresent(groups::add);
+    }
+    return groups;
+  }
+
+  /** Returns a cursor; after changing it, the caller must {@link #put} it. */
+  @Override
+  public Cursor cursor(Group group, Subject subject) {
+    Cursor changed = cursors.get(new CursorKey(group.epoch(), subject));
+    return changed == null ? view.cursor(group, subject) : changed;
+  }
+
+  void put(Group group, Subject subject, Cursor cursor) {
+    cursors.put(new CursorKey(group.epoch(), subject), cursor);
+  }
+
+  @Override
+  public @Nullable Pending pending(Group group, Subject subject) {
+    CursorKey key = new CursorKey(group.epoch(), subject);
+    Optional<Pending> known = pending.get(key);
+    if (known == null) {
+      known =
+          storedPending.computeIfAbsent(
+              key, absent -> Optional.ofNullable(view.pending(group, subject)));
+    }
+    return known.orElse(null);
+  }
+
+  void schedule(Group group, Subject subject, long dueMillis) {
+    pending.put(
+        new CursorKey(group.epoch(), subject), Optional.of(Pending.of(group, subject, dueMillis)));
+  }
+
+  void unschedule(Group group, Subject subject) {
+    pending.put(new CursorKey(group.epoch(), subject), Optional.empty());
+  }
+
+  void setReason(Group group, Subject subject, long id, @Nullable String reason) {
+    reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(reason));
+  }
+
+  /** Deletes the resent dead letters in a range of ids. */
+  void dropResent(Group group, Subject subject, long fromId, long toId) {
+    if (fromId <= toId) {
+      resent.add(new Resent(new CursorKey(group.epoch(), subject), fromId, toId, null));
+    }
+  }
+
+  @Override
+  public @Nullable LogDeadLetter deadLetter(Group group, Subject subject, long id) {
+    Optional<LogDeadLetter> changed = deadLetters.get(new DeadLetterKey(group.id(), subject, id));
+    return changed == null ? view.deadLetter(group, subject, id) : changed.orElse(null);
+  }
+
+  /** Returns the letter that was there. After a seek, a message can become a dead letter again. */
+  @Nullable LogDeadLetter replaceDeadLetter(
+      Group group, Subject subject, long id, @Nullable LogDeadLetter after) {
+    LogDeadLetter before = deadLetter(group, subject, id);
+    deadLetters.put(new DeadLetterKey(group.id(), subject, id), Optional.ofNullable(after));
+    counts(group).deadLetters += (after == null ? 0 : 1) - (before == null ? 0 : 1);
+    return before;
+  }
+
+  GroupChanges changes(List<Wakeup> wakeups) {
+    Map<String, Optional<Group>> groups = new LinkedHashMap<>(replaced);
+    counts.forEach(
+        (name, counted) ->
+            groups.put(
+                name,
+                Optional.ofNullable(group(name))
+                    .map(group -> group.inShard(group.startMillis(), counted.progress()))));
+    return new GroupChanges(
+        groups,
+        cursors,
+        pending,
+        reasons,
+        deadLetters,
+        resent,
+        workers,
+        endedEpochs,
+        endedGroups,
+        wakeups);
+  }
+}

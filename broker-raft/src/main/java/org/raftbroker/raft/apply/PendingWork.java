@@ -1,0 +1,221 @@
+package org.raftbroker.raft.apply;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Pending;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.GroupChanges.CursorKey;
+import org.raftbroker.storage.GroupChanges.Wakeup;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * Keeps the index of pending work and the backlog of groups in step with the subjects, for one
+ * entry. A subject is in a group's index while its cursor has a backlog, and the group's backlog is
+ * the sum of these. Subjects that are older than a group enter with their next publish, or when its
+ * search reaches them.
+ */
+final class PendingWork {
+  /** Subjects that one entry searches: some milliseconds. Must not differ between replicas. */
+  static final int SEARCHED_SUBJECTS = 2_000;
+
+  private final ShardView view;
+  private final GroupEdits edits;
+  private final long nowMillis;
+  private final Map<CursorKey, Group> woken = new LinkedHashMap<>();
+  private int searchBudget = SEARCHED_SUBJECTS;
+
+  PendingWork(ShardView view, GroupEdits edits, long nowMillis) {
+    this.view = view;
+    this.edits = edits;
+    this.nowMillis = nowMillis;
+  }
+
+  static long backlog(Cursor cursor, SubjectState state) {
+    return cursor.backlog(state.firstId(), state.head().messageId());
+  }
+
+  /** Records a new message, which groups must look at no later than {@code dueMillis}. */
+  void published(Subject subject, SubjectState before, SubjectState after, long dueMillis) {
+    for (Group group : edits.groupsOf(subject)) {
+      Pending pending = edits.pending(group, subject);
+      if (pending == null) {
+        enter(group, subject, before, after, dueMillis);
+        continue;
+      }
+      if (after.lastId() == before.head().messageId() + 1) {
+        edits.counts(group).backlog++;
+      } else {
+        Cursor cursor = edits.cursor(group, subject);
+        edits.counts(group).backlog += backlog(cursor, after) - backlog(cursor, before);
+      }
+      if (!group.isOrdered() && dueMillis < pending.dueMillis()) {
+        edits.schedule(group, subject, dueMillis);
+      }
+      wake(group, subject);
+    }
+  }
+
+  /**
+   * Adds a subject to the index if it has work.
+   *
+   * @param lastDueMillis when its last message is due, or earlier
+   */
+  private void enter(
+      Group group, Subject subject, SubjectState before, SubjectState after, long lastDueMillis) {
+    Cursor cursor = edits.cursor(group, subject);
+    boolean hasStarted = start(group, subject, cursor, before);
+    long backlog = backlog(cursor, after);
+    if (backlog == 0) {
+      return;
+    }
+    if (hasStarted) {
+      edits.put(group, subject, cursor);
+    }
+    long dueMillis =
+        backlog == 1 ? lastDueMillis : Math.max(after.createdAtMillis(), group.startMillis());
+    edits.schedule(group, subject, cursor.isStopped() ? Pending.NEVER : dueMillis);
+    edits.counts(group).backlog += backlog;
+    wake(group, subject);
+  }
+
+  /**
+   * Moves a new cursor past the ids from before the group's start, and returns whether it has
+   * changed. If only the archive knows their end, it leaves that to the leader.
+   */
+  boolean start(Group group, Subject subject, Cursor cursor, SubjectState state) {
+    long startMillis = group.startMillis();
+    if (!cursor.isEmpty() || (startMillis == 0 && state.lastId() == 0)) {
+      return false;
+    }
+    if (state.head().messageId() == 0 || state.head().millis() < startMillis) {
+      cursor.startAfter(state.lastId());
+    } else if (startMillis > 0 && state.createdAtMillis() >= startMillis) {
+      cursor.startAfter(0);
+    } else if (startMillis > 0 && state.archivedId() < state.firstId()) {
+      cursor.startAfter(view.firstIdAtOrAfter(subject, startMillis) - 1);
+    }
+    return cursor.isStarted();
+  }
+
+  /**
+   * Records that a subject's first id has risen. Cursors stay as they are, because a worker may
+   * still settle a removed message; the leader skips the others.
+   */
+  void removed(Subject subject, SubjectState before, SubjectState after) {
+    for (Group group : edits.groupsOf(subject)) {
+      Pending pending = edits.pending(group, subject);
+      if (pending == null) {
+        continue;
+      }
+      Cursor cursor = edits.cursor(group, subject);
+      long left = backlog(cursor, after);
+      long gone = backlog(cursor, before) - left;
+      if (gone == 0) {
+        continue;
+      }
+      long fromId = Math.max(before.firstId(), cursor.firstId());
+      edits.counts(group).backlog -= gone;
+      countRemoved(group, subject, before, fromId, after.firstId() - 1, gone);
+      cursor
+          .open(fromId)
+          .takeWhile(open -> open.id() < after.firstId())
+          .filter(open -> open.hasFailed() && cursor.isRemoved(open.id(), after.firstId()))
+          .forEach(open -> edits.setReason(group, subject, open.id(), null));
+      long firstDropped = cursor.isRemoved(fromId, after.firstId()) ? fromId : fromId + 1;
+      if (cursor.mayBeResent(firstDropped)) {
+        edits.dropResent(group, subject, firstDropped, after.firstId() - 1);
+      }
+      if (left == 0) {
+        edits.unschedule(group, subject);
+      } else if (!cursor.isStopped()) {
+        makeDue(group, subject);
+      }
+      wake(group, subject);
+    }
+  }
+
+  /** Counts the messages among so many ids of a range that a group has passed without a worker. */
+  void countRemoved(
+      Group group, Subject subject, SubjectState state, long fromId, long toId, long ids) {
+    boolean hasGaps = state.lastId() - state.firstId() + 1 > state.kept().messages();
+    long reserved =
+        hasGaps ? view.reservedIds(subject, fromId, Math.min(toId, state.head().messageId())) : 0;
+    edits.counts(group).removed += Math.max(0, ids - reserved);
+  }
+
+  /** Makes sure that the leader looks at a subject now. */
+  void makeDue(Group group, Subject subject) {
+    Pending pending = edits.pending(group, subject);
+    if (pending == null || pending.dueMillis() > nowMillis) {
+      edits.schedule(group, subject, nowMillis);
+    }
+  }
+
+  /** Deletes the cursors of a subject that has no work left. */
+  void forgotten(Subject subject) {
+    for (Group group : edits.groupsOf(subject)) {
+      edits.put(group, subject, Cursor.decode(null));
+      wake(group, subject);
+    }
+  }
+
+  /**
+   * Continues a group's search, as far as this entry may.
+   *
+   * @param changed the states that the entry has changed, which the view lacks
+   */
+  void search(Group group, Map<Subject, SubjectState> changed) {
+    GroupEdits.Counts counts = edits.counts(group);
+    if (counts.searchedName == null) {
+      return;
+    }
+    changed.forEach((subject, state) -> found(group, subject, state));
+    for (String prefix : group.prefixes()) {
+      List<KnownSubject> page = view.subjects(prefix, counts.searchedName, searchBudget);
+      for (KnownSubject known : page) {
+        found(group, known.subject(), changed.getOrDefault(known.subject(), known.state()));
+        counts.searchedName = known.subject().name();
+      }
+      searchBudget -= page.size();
+      if (searchBudget == 0) {
+        return;
+      }
+    }
+    counts.searchedName = null;
+  }
+
+  private void found(Group group, Subject subject, SubjectState state) {
+    if (state.firstId() <= state.head().messageId()
+        && group.covers(subject)
+        && edits.pending(group, subject) == null) {
+      enter(group, subject, state, state, state.head().millis());
+    }
+  }
+
+  private void wake(Group group, Subject subject) {
+    woken.putIfAbsent(new CursorKey(group.epoch(), subject), group);
+  }
+
+  /** Returns what the leader must learn, given the states after the entry. */
+  List<Wakeup> wakeups(
+      Function<Subject, @Nullable SubjectState> states, Collection<Subject> forgotten) {
+    List<Wakeup> wakeups = new ArrayList<>(woken.size());
+    woken.forEach(
+        (key, group) ->
+            wakeups.add(
+                forgotten.contains(key.subject())
+                    ? new Wakeup(key, null, null)
+                    : new Wakeup(
+                        key, edits.pending(group, key.subject()), states.apply(key.subject()))));
+    return wakeups;
+  }
+}

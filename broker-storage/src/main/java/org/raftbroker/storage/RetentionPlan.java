@@ -1,0 +1,95 @@
+package org.raftbroker.storage;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+
+/**
+ * What a retention policy does to a subject now, apart from its limits in messages and bytes. The
+ * leader uses it to find subjects, and every replica decides again when it applies the entry. So a
+ * seek or a new group that comes in between loses nothing.
+ *
+ * @param upToId the messages up to this id are removed; below the first id if there are none
+ * @param forgets whether the subject's rows are deleted
+ */
+public record RetentionPlan(long upToId, boolean forgets) {
+
+  /** Decides from the given values alone. May touch the disk. */
+  public static RetentionPlan of(
+      KnownSubject known,
+      RetentionPolicy policy,
+      GroupView groups,
+      ArchiveState archive,
+      long nowMillis) {
+    SubjectState state = known.state();
+    long idleMillis = nowMillis - state.activeAtMillis();
+    boolean isEmpty =
+        archive.open()
+            ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
+            : state.stored().messages() == 0 && !state.isRemovalDue();
+    if (isEmpty
+        && isOver(policy.forgetAfterSeconds(), idleMillis)
+        && known.settings().equals(SubjectSettings.DEFAULT)
+        && !isNeeded(known.subject(), state, groups)) {
+      return new RetentionPlan(state.lastId(), true);
+    }
+    if (state.firstId() > state.lastId()) {
+      return new RetentionPlan(0, false);
+    }
+    if (isOver(known.settings().orElse(policy.limits()).maxAgeSeconds(), idleMillis)) {
+      return new RetentionPlan(state.lastId(), false);
+    }
+    return new RetentionPlan(
+        policy.removeSettled() ? settledId(known.subject(), state, groups) : 0, false);
+  }
+
+  /**
+   * Returns whether some messages of a subject may be older than its policy, and so do not expire
+   * by themselves. A subject with only one time of publication is removed as a whole.
+   */
+  public static boolean mayOutliveMaxAge(
+      SubjectState state, RetentionPolicy policy, Retention retention) {
+    return policy.limits().maxAgeSeconds() > 0
+        && state.firstId() <= state.lastId()
+        && state.createdAtMillis() <= retention.changedAtMillis()
+        && state.createdAtMillis() < state.head().millis();
+  }
+
+  private static boolean isOver(int limitSeconds, long millis) {
+    return limitSeconds > 0 && millis >= TimeUnit.SECONDS.toMillis(limitSeconds);
+  }
+
+  /** Returns whether a group has a stop or a resent dead letter in a subject without messages. */
+  private static boolean isNeeded(Subject subject, SubjectState state, GroupView groups) {
+    for (Group group : groups.groupsOf(subject)) {
+      Cursor cursor = groups.cursor(group, subject);
+      boolean hasResent =
+          cursor.backlog(state.firstId(), state.head().messageId()) > 0
+              && cursor.mayBeResent(cursor.firstId());
+      if (cursor.isStopped() || hasResent) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns up to which id all groups have settled a subject; 0 if it has no group. */
+  private static long settledId(Subject subject, SubjectState state, GroupView groups) {
+    List<Group> all = groups.groupsOf(subject);
+    long settledId = all.isEmpty() ? 0 : state.lastId();
+    for (Group group : all) {
+      Cursor cursor = groups.cursor(group, subject);
+      boolean startsLater = cursor.isEmpty() && state.head().millis() < group.startMillis();
+      if (!startsLater && cursor.backlog(state.firstId(), state.head().messageId()) > 0) {
+        settledId = Math.min(settledId, cursor.firstId() - 1);
+      }
+    }
+    return settledId;
+  }
+}

@@ -1,0 +1,237 @@
+package org.raftbroker.storage.rocksdb;
+
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.GroupChanges.CursorKey;
+import org.rocksdb.RocksDBException;
+import org.rocksdb.WriteBatch;
+
+/**
+ * A table with a value for each group and subject. All that a log entry changes share one row, a
+ * <em>delta</em>, and the values of all deltas are in memory, too. When the oldest delta is
+ * retired, only those of its values that have not changed since get rows of their own. So a busy
+ * subject costs neither a read nor a row for each message. Only the apply thread writes; any thread
+ * may read.
+ */
+final class DeltaRows {
+  /** The value that deletes a row. */
+  static final byte[] DELETED = {};
+
+  /** Heap bytes of a value, its key and its place in the map, without name and content. */
+  private static final int VALUE_BYTES = 200;
+
+  /** Follows the changes of the table. Runs on the apply thread. */
+  interface Observer {
+    /** Called when memory has another value; null stands for none in memory. */
+    default void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {}
+
+    /** Called when a value leaves its delta. Returns whether its row must be written. */
+    default boolean retiring(WriteBatch batch, CursorKey key, byte[] rowKey, byte[] value)
+        throws RocksDBException {
+      return true;
+    }
+  }
+
+  private final Database db;
+  private final byte rowTag;
+  private final byte deltaTag;
+  private final long maxBytes;
+  private final Observer observer;
+  private final Map<CursorKey, Recent> recent = new ConcurrentHashMap<>();
+
+  // Oldest first. Only touched on the apply thread.
+  private final Deque<Delta> deltas = new ArrayDeque<>();
+  private long bytes;
+
+  /** A value that is in a delta. */
+  private static final class Recent {
+    final CursorKey key;
+    // Null only until it is first set.
+    volatile byte @Nullable [] value;
+    // Of its last delta. Only touched on the apply thread.
+    long logIndex;
+
+    Recent(CursorKey key) {
+      this.key = key;
+    }
+  }
+
+  /**
+   * @param bytes the heap of its values, as if no other delta had them
+   */
+  private record Delta(long logIndex, List<Recent> values, long bytes) {}
+
+  /**
+   * @param maxBytes heap for the values of the deltas; those of the last one may exceed it
+   */
+  DeltaRows(Database db, byte rowTag, byte deltaTag, long maxBytes, Observer observer) {
+    this.db = db;
+    this.rowTag = rowTag;
+    this.deltaTag = deltaTag;
+    this.maxBytes = maxBytes;
+    this.observer = observer;
+    db.scan(
+        db.rows,
+        Rows.numbers(deltaTag),
+        Rows.after(deltaTag),
+        row -> {
+          remember(Rows.number(row.key(), 0), decode(row.value()));
+          return true;
+        });
+  }
+
+  byte @Nullable [] get(CursorKey key) {
+    Recent known = recent.get(key);
+    byte[] value = known == null ? null : known.value;
+    if (value == null) {
+      return db.get(rowKey(key));
+    }
+    return value.length == 0 ? null : value;
+  }
+
+  /** Returns whether a delta overrides the row of a key. */
+  boolean isRecent(CursorKey key) {
+    return recent.containsKey(key);
+  }
+
+  /** Adds an entry's changes to its batch. The result must run once the batch is written. */
+  <T> Runnable write(
+      WriteBatch batch,
+      long logIndex,
+      Map<CursorKey, T> changed,
+      Function<T, byte[]> encoder,
+      List<Long> endedEpochs)
+      throws RocksDBException {
+    if (changed.isEmpty() && endedEpochs.isEmpty()) {
+      return () -> {};
+    }
+    // No delta may outlive an epoch: its values would come back when the store is opened.
+    int retired = retire(batch, endedEpochs.isEmpty() ? bytes - maxBytes : bytes);
+    for (long epoch : endedEpochs) {
+      batch.deleteRange(Rows.numbers(rowTag, epoch), Rows.after(rowTag, epoch));
+    }
+    List<Map.Entry<CursorKey, byte[]>> values = new ArrayList<>(changed.size());
+    changed.forEach(
+        (key, value) -> {
+          if (!endedEpochs.contains(key.epoch())) {
+            values.add(Map.entry(key, encoder.apply(value)));
+          }
+        });
+    if (!values.isEmpty()) {
+      batch.put(Rows.numbers(deltaTag, logIndex), encode(values));
+    }
+    return () -> {
+      // In this order, so that a reader never finds a retired row in the place of a newer value.
+      if (!values.isEmpty()) {
+        remember(logIndex, values);
+      }
+      forget(retired);
+    };
+  }
+
+  /** Retires the oldest deltas until so many bytes are free, and returns their number. */
+  private int retire(WriteBatch batch, long excessBytes) throws RocksDBException {
+    int retired = 0;
+    long left = excessBytes;
+    for (Iterator<Delta> oldest = deltas.iterator(); left > 0; retired++) {
+      Delta delta = oldest.next();
+      for (Recent each : delta.values) {
+        if (each.logIndex == delta.logIndex) {
+          writeRow(batch, each.key, Objects.requireNonNull(each.value));
+        }
+      }
+      batch.delete(Rows.numbers(deltaTag, delta.logIndex));
+      left -= delta.bytes;
+    }
+    return retired;
+  }
+
+  private void writeRow(WriteBatch batch, CursorKey key, byte[] value) throws RocksDBException {
+    byte[] rowKey = rowKey(key);
+    if (!observer.retiring(batch, key, rowKey, value)) {
+      return;
+    }
+    if (value.length == 0) {
+      batch.delete(rowKey);
+    } else {
+      batch.put(rowKey, value);
+    }
+  }
+
+  private void forget(int retired) {
+    for (int i = 0; i < retired; i++) {
+      Delta delta = deltas.remove();
+      bytes -= delta.bytes;
+      for (Recent each : delta.values) {
+        if (each.logIndex == delta.logIndex) {
+          recent.remove(each.key);
+          observer.replaced(each.key, each.value, null);
+        }
+      }
+    }
+  }
+
+  private void remember(long logIndex, List<Map.Entry<CursorKey, byte[]>> values) {
+    List<Recent> remembered = new ArrayList<>(values.size());
+    long deltaBytes = 0;
+    for (Map.Entry<CursorKey, byte[]> value : values) {
+      Recent each = recent.computeIfAbsent(value.getKey(), Recent::new);
+      observer.replaced(each.key, each.value, value.getValue());
+      each.value = value.getValue();
+      each.logIndex = logIndex;
+      remembered.add(each);
+      deltaBytes += VALUE_BYTES + each.key.subject().name().length() + value.getValue().length;
+    }
+    deltas.add(new Delta(logIndex, remembered, deltaBytes));
+    bytes += deltaBytes;
+  }
+
+  private byte[] rowKey(CursorKey key) {
+    return Rows.numbersAndText(key.subject().name(), rowTag, key.epoch());
+  }
+
+  private static byte[] encode(List<Map.Entry<CursorKey, byte[]>> values) {
+    ByteArrayOutputStream row = new ByteArrayOutputStream(32 * values.size());
+    CodedOutputStream out = CodedOutputStream.newInstance(row, 512);
+    try {
+      for (Map.Entry<CursorKey, byte[]> value : values) {
+        out.writeFixed64NoTag(value.getKey().epoch());
+        out.writeStringNoTag(value.getKey().subject().name());
+        out.writeByteArrayNoTag(value.getValue());
+      }
+      out.flush();
+    } catch (IOException e) {
+      throw new IllegalStateException("an array stream does not fail", e);
+    }
+    return row.toByteArray();
+  }
+
+  private static List<Map.Entry<CursorKey, byte[]>> decode(byte[] row) {
+    List<Map.Entry<CursorKey, byte[]>> values = new ArrayList<>();
+    CodedInputStream in = CodedInputStream.newInstance(row);
+    try {
+      while (!in.isAtEnd()) {
+        values.add(
+            Map.entry(
+                new CursorKey(in.readFixed64(), Subject.accepted(in.readString())),
+                in.readByteArray()));
+      }
+    } catch (IOException e) {
+      throw new IllegalStateException("a delta cannot be decoded", e);
+    }
+    return values;
+  }
+}
