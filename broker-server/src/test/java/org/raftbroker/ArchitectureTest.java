@@ -50,13 +50,16 @@ final class ArchitectureTest {
 
   @ArchTest static final ArchRule group = mayKnow("group", PROTOBUF, LOG_FORMAT);
 
+  @ArchTest static final ArchRule retention = mayKnow("retention", PROTOBUF, LOG_FORMAT);
+
   @ArchTest static final ArchRule config = mayKnow("config");
 
   @ArchTest static final ArchRule time = mayKnow("time", LOGGING);
 
   @ArchTest static final ArchRule tls = mayKnow("tls", "javax.net.ssl..");
 
-  @ArchTest static final ArchRule storage = mayKnow("storage", ours("group"), LOG_FORMAT);
+  @ArchTest
+  static final ArchRule storage = mayKnow("storage", ours("group"), ours("retention"), LOG_FORMAT);
 
   @ArchTest
   static final ArchRule rocksdb =
@@ -64,6 +67,7 @@ final class ArchitectureTest {
           "storage.rocksdb",
           ours("storage"),
           ours("group"),
+          ours("retention"),
           LOG_FORMAT,
           PROTOBUF,
           LOGGING,
@@ -104,7 +108,8 @@ final class ArchitectureTest {
   /** Of the stores, this package knows only values: remembered answers and adopted subjects. */
   @ArchTest
   static final ArchRule command =
-      mayKnow("raft.command", ours("storage"), ours("group"), PROTOBUF, LOG_FORMAT);
+      mayKnow(
+          "raft.command", ours("storage"), ours("group"), ours("retention"), PROTOBUF, LOG_FORMAT);
 
   @ArchTest
   static final ArchRule placement =
@@ -119,7 +124,13 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule apply =
       mayKnow(
-          "raft.apply", ours("raft.command"), ours("storage"), ours("group"), LOG_FORMAT, PROTOBUF);
+          "raft.apply",
+          ours("raft.command"),
+          ours("storage"),
+          ours("group"),
+          ours("retention"),
+          LOG_FORMAT,
+          PROTOBUF);
 
   /**
    * The same view and entry must give the same answer: no disk, clock, threads, log or randomness.
@@ -167,6 +178,7 @@ final class ArchitectureTest {
               ours("raft.command"),
               ours("raft.placement"),
               ours("group"),
+              ours("retention"),
               ours("message"))
           .should()
           .dependOnClassesThat()
@@ -211,6 +223,7 @@ final class ArchitectureTest {
           "org.raftbroker.proto.cluster",
           ours("raft.placement"),
           ours("group"),
+          ours("retention"),
           LOG_FORMAT,
           ours("raft.rpc"),
           ours("raft"),
@@ -290,6 +303,21 @@ final class ArchitectureTest {
   static final ArchRule dispatch =
       mayKnow(
           "engine.queue.dispatch",
+          ours("engine.retention"),
+          ours("group"),
+          ours("retention"),
+          ours("raft"),
+          ours("raft.command"),
+          ours("storage"),
+          "org.raftbroker.proto..",
+          PROTOBUF,
+          LOGGING);
+
+  @ArchTest
+  static final ArchRule sweepers =
+      mayKnow(
+          "engine.retention",
+          ours("retention"),
           ours("group"),
           ours("raft"),
           ours("raft.command"),
@@ -387,8 +415,10 @@ final class ArchitectureTest {
           "server.grpc",
           ours("server.access"),
           ours("engine.queue"),
+          ours("engine.retention"),
           ours("engine.subscription.pattern"),
           ours("group"),
+          ours("retention"),
           "org.raftbroker.proto.peer",
           ours("engine.policy"),
           ours("engine.quota"),
@@ -540,6 +570,8 @@ final class ArchitectureTest {
               Stream.of(
                       "message",
                       "group",
+                      "retention",
+                      "engine.retention",
                       "config",
                       "tls",
                       "time",

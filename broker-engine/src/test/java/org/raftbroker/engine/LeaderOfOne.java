@@ -23,7 +23,6 @@ import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
-import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
@@ -41,6 +40,7 @@ import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -70,7 +70,7 @@ public final class LeaderOfOne
   private final ExecutorService applyThread = Executors.newSingleThreadExecutor();
   private final AtomicLong aheadMillis = new AtomicLong();
   private final AtomicLong term = new AtomicLong(1);
-  private volatile Consumer<List<StoredMessage>> listener = messages -> {};
+  private volatile Consumer<Changes> listener = changes -> {};
   private volatile boolean hasMajority = true;
   public volatile boolean isNearlyFull;
 
@@ -96,8 +96,8 @@ public final class LeaderOfOne
                 number -> List.of("n1")));
   }
 
-  /** Passes on the messages of each applied entry. */
-  public void listen(Consumer<List<StoredMessage>> applied) {
+  /** Passes on the changes of each applied entry. */
+  public void listen(Consumer<Changes> applied) {
     listener = applied;
   }
 
@@ -144,7 +144,7 @@ public final class LeaderOfOne
                   store.view(),
                   new Entry(term.get(), store.appliedIndex() + 1, millis(), submissions));
           store.write(applied.changes());
-          listener.accept(applied.changes().messages());
+          listener.accept(applied.changes());
           return applied.outcomes();
         },
         applyThread);

@@ -1,5 +1,7 @@
 package org.raftbroker.storage;
 
+import org.raftbroker.storage.Changes.SizeMark;
+import org.raftbroker.storage.Changes.ReservedRange;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -77,6 +79,8 @@ public interface ShardView extends GroupView {
   long agingId(Subject subject);
 
   /**
+   * A row of the expiry index.
+   *
    * @param subject null if it was forgotten
    */
   record ExpiringMessage(

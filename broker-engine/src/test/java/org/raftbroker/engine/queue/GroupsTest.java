@@ -11,6 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.LeaderOfOne;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -46,7 +47,14 @@ final class GroupsTest {
 
   private static Group group(String name, long id) {
     return new Group(
-        name, LogGroupSettings.newBuilder().addSubjects(">").build(), id, id, id, 1, 0, 0);
+        name,
+        LogGroupSettings.newBuilder().addSubjects(">").build(),
+        id,
+        id,
+        id,
+        1,
+        0,
+        Progress.NONE);
   }
 
   private static void store(LeaderOfOne leader, List<Group> groups) {

@@ -30,7 +30,7 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
 
   /** The subjects, with the changes that the entry has made. */
   interface Subjects {
-    /** Returns a subject's state, or that of a new one. Changes nothing. */
+    /** Returns a subject's state, or that of a new one with the number 0. Changes nothing. */
     SubjectState state(Subject subject);
 
     /** Reserves a subject's next id, and returns it. */
@@ -161,7 +161,8 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
     // The first skip of a group that starts late passes messages that were never meant for it.
     boolean countsSkip = cursor.isStarted() || group.startMillis() == 0;
     long backlog = step.kind() == Step.Kind.SKIP ? PendingWork.backlog(cursor, state) : 0;
-    if (step.id() > state.lastId() + 1 // the subject was forgotten
+    boolean isForgotten = state.number() == 0 && step.id() <= state.lastId();
+    if (isForgotten
         || !cursor.apply(group, step, id -> edits.setReason(group, subject, id, null))) {
       return StepResult.REJECTED;
     }

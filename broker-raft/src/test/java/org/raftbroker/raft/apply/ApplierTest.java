@@ -20,6 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -27,6 +28,7 @@ import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
@@ -35,6 +37,7 @@ import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
@@ -43,8 +46,10 @@ import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.SubjectCommand;
@@ -52,6 +57,7 @@ import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
@@ -113,7 +119,14 @@ final class ApplierTest {
                     3,
                     4,
                     5,
-                    0)),
+                    Progress.NONE)),
+            new RegisterWorker("billing", 2, 3, 4),
+            new ReplaceRetention(
+                1,
+                List.of(
+                    new RetentionPolicy(
+                        SubjectPattern.ALL, new SubjectSettings(1, 2, 3, 4, 5), true, 6))),
+            new ApplyRetention(List.of(ORDERS)),
             new AdvanceGroup(
                 "billing",
                 2,
@@ -221,7 +234,8 @@ final class ApplierTest {
   @Test
   void aSubjectWithoutIdsLeftStopsInsteadOfStartingAgain() {
     store.write(
-        changesWith(Map.of(ORDERS, SubjectState.first(1, 1).withReserved(1, Long.MAX_VALUE - 1))));
+        changesWith(
+            Map.of(ORDERS, SubjectState.first(1, 1).withReserved(1, Long.MAX_VALUE - 1, 1))));
 
     assertThatThrownBy(() -> apply(2, new ReserveIds(ORDERS, 2)))
         .isInstanceOf(ArithmeticException.class);

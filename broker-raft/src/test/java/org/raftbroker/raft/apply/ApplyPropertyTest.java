@@ -89,14 +89,21 @@ final class ApplyPropertyTest {
   void theCheckFindsARemovalThatIsForgotten() {
     assertIsFound(
         c -> {
-          Changes.Kept all = c.retention();
+          Changes.Kept all = c.kept();
           return copy(
               c,
               c.timeMillis(),
               c.reserved(),
               false,
               true,
-              new Changes.Kept(all.settings(), all.marks(), Map.of(), all.removed(), all.aging()));
+              new Changes.Kept(
+                  all.settings(),
+                  all.marks(),
+                  Map.of(),
+                  all.removed(),
+                  all.aging(),
+                  all.forgotten(),
+                  all.policies()));
         });
   }
 
@@ -140,7 +147,7 @@ final class ApplyPropertyTest {
       List<Changes.ReservedRange> reserved,
       boolean withoutOrigins,
       boolean withExpired) {
-    return copy(right, timeMillis, reserved, withoutOrigins, withExpired, right.retention());
+    return copy(right, timeMillis, reserved, withoutOrigins, withExpired, right.kept());
   }
 
   private static Changes copy(

@@ -51,8 +51,15 @@ final class GroupModel {
         if (attemptsByLetter.remove(letter) == null) {
           return 0;
         }
-        subject.stoppedBy = subject.stoppedBy == id ? 0 : subject.stoppedBy;
-        return step.kind() == Step.Kind.DROP ? 1 : ++subject.head;
+        boolean hasStopped = subject.stoppedBy == id;
+        subject.stoppedBy = hasStopped ? 0 : subject.stoppedBy;
+        if (step.kind() == Step.Kind.DROP) {
+          return 1;
+        }
+        if (hasStopped) {
+          seek(subject, id);
+        }
+        return hasStopped ? id : ++subject.head;
       }
       default -> {
         boolean isItsAttempt =

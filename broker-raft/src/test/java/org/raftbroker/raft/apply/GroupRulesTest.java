@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -61,6 +62,12 @@ final class GroupRulesTest {
         random -> {
           boolean ordered = random.nextInt(1 << 20) % 2 == 0;
           GroupModel model = new GroupModel(ordered, ordered && random.nextBoolean());
+          // A subject without any message would begin after its reserved ids.
+          SUBJECTS.forEach(
+              subject ->
+                  apply(
+                      new AppendBatch(
+                          List.of(new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null)))));
           SUBJECTS.forEach(subject -> model.subject(subject).head = store().reader().head(subject));
           Group group =
               group(
@@ -159,6 +166,7 @@ final class GroupRulesTest {
                 : new Cursor.Open(
                     id,
                     expected.failures.getOrDefault(id, 0),
+                    0,
                     expected.dueMillis.getOrDefault(id, 0L));
         if (id <= expected.settled.length() + 8 || expected.reasons.containsKey(id)) {
           String reason = open == null ? "" : expected.reasons.getOrDefault(id, "");
@@ -180,7 +188,7 @@ final class GroupRulesTest {
                         letter -> letter.getSubject() + "#" + letter.getId(),
                         LogDeadLetter::getAttempts)))
         .isEqualTo(model.attemptsByLetter);
-    assertThat(group.deadLetters()).isEqualTo(model.attemptsByLetter.size());
+    assertThat(group.progress().deadLetters()).isEqualTo(model.attemptsByLetter.size());
   }
 
   @Test
@@ -271,7 +279,8 @@ final class GroupRulesTest {
 
   private Group group(LogGroupSettings.Builder settings) {
     long id = ++identity;
-    return new Group("g", settings.addSubjects("orders.>").build(), id, id, id, 1, 0, 0);
+    return new Group(
+        "g", settings.addSubjects("orders.>").build(), id, id, id, 1, 0, Progress.NONE);
   }
 
   private List<Outcome> apply(Command... commands) {

@@ -18,6 +18,7 @@ import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.queue.Leaders;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.retention.RetentionPolicies;
 import org.raftbroker.engine.subscription.Alone;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.DeliveryConfig;
@@ -135,8 +136,8 @@ public final class TestNode implements AutoCloseable {
     var scheduler = new SystemScheduler(loops.next());
     var dispatchers = new Dispatchers(List.of(), InstantSource.system(), scheduler, 1 << 20);
     var matches = new Matches(List.of(), scheduler);
-    var groups =
-        new Groups(new Leaders(id, shards, dispatchers, peers, scheduler), InstantSource.system());
+    var leaders = new Leaders(id, shards, dispatchers, peers, scheduler);
+    var groups = new Groups(leaders, InstantSource.system());
     var patterns =
         new PatternDelivery(
             shards,
@@ -177,6 +178,7 @@ public final class TestNode implements AutoCloseable {
                 new ClusterAdmin(map, editor),
                 new AccessAdmin(policy, peers),
                 groups,
+                new RetentionPolicies(id, shards, leaders::ask, scheduler),
                 quotas,
                 delivery,
                 () -> true,

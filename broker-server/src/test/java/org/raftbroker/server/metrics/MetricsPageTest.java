@@ -19,6 +19,7 @@ import org.raftbroker.engine.LeaderOfOne;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupRequest;
@@ -48,14 +49,15 @@ class MetricsPageTest {
         LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
         Dispatchers dispatchers =
             new Dispatchers(List.of(leader.shard), leader, leader.timer, 1 << 20)) {
-      Group group = new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, 0);
+      Group group =
+          new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, Progress.NONE);
       leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
       dispatchers
           .get(0)
           .ask(
               GroupRequest.newBuilder()
                   .setGroup("g")
-                  .setGet(GetGroupQuery.newBuilder().setCount(true))
+                  .setGet(GetGroupQuery.newBuilder().setMeasure(true))
                   .build())
           .join();
       metrics.watch(dispatchers);

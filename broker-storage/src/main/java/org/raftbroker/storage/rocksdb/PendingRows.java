@@ -3,6 +3,7 @@ package org.raftbroker.storage.rocksdb;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeSet;
@@ -10,7 +11,6 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Pending;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
@@ -63,11 +63,14 @@ final class PendingRows {
   }
 
   /** Adds an entry's changes to its batch. The result must run once the batch is written. */
-  Runnable write(WriteBatch batch, long logIndex, GroupChanges changes) throws RocksDBException {
-    Runnable written =
-        bySubject.write(
-            batch, logIndex, changes.pending(), PendingRows::encode, changes.endedEpochs());
-    for (long epoch : changes.endedEpochs()) {
+  Runnable write(
+      WriteBatch batch,
+      long logIndex,
+      Map<CursorKey, Optional<Pending>> changed,
+      List<Long> endedEpochs)
+      throws RocksDBException {
+    Runnable written = bySubject.write(batch, logIndex, changed, PendingRows::encode, endedEpochs);
+    for (long epoch : endedEpochs) {
       batch.deleteRange(Rows.numbers(Rows.DUE, epoch), Rows.after(Rows.DUE, epoch));
     }
     return written;

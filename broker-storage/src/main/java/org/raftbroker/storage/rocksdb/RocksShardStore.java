@@ -239,7 +239,12 @@ public final class RocksShardStore implements AutoCloseable {
               changes.groups().cursors(),
               cursor -> cursor.isEmpty() ? DeltaRows.DELETED : cursor.encode(),
               changes.groups().endedEpochs());
-      Runnable pendingWritten = pending.write(batch, changes.logIndex(), changes.groups());
+      Runnable pendingWritten =
+          pending.write(
+              batch,
+              changes.logIndex(),
+              changes.groups().pending(),
+              changes.groups().endedEpochs());
       journal.write(batch, changes);
       for (long origin : changes.forgottenOrigins()) {
         for (int slot = 0; slot < OriginState.WINDOW; slot++) {

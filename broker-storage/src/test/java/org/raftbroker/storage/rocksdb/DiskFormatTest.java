@@ -7,6 +7,7 @@ import java.util.HexFormat;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -43,9 +44,11 @@ final class DiskFormatTest {
             .build();
 
     assertBytes(
-        new Group("g", settings, 1, 2, 3, 4, 5, 6).toProto().toByteArray(),
+        new Group("g", settings, 1, 2, 3, 4, 5, new Progress(9, 10, 11, 12, 6, "a"))
+            .toProto()
+            .toByteArray(),
         "0a016712170a03612e3e1000180320042805300638074001480950001901"
-            + "00000000000000210200000000000000290300000000000000300438054006");
+            + "000000000000002102000000000000002903000000000000003004380540064809500a580b600c6a0161");
   }
 
   @Test

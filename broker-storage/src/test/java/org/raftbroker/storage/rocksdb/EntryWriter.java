@@ -1,5 +1,6 @@
 package org.raftbroker.storage.rocksdb;
 
+import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -68,7 +69,7 @@ final class EntryWriter {
     toBacklog(
         new BacklogRange(
             store.appliedIndex() + 1, subject, state.number(), id, id, 1, frame.length));
-    subjects.put(subject, state.withMessage(id, checksum, frame.length));
+    subjects.put(subject, state.withMessage(id, checksum, frame.length, timeMillis));
     return this;
   }
 
@@ -77,7 +78,7 @@ final class EntryWriter {
     long from = state.head().reservedFrom() == 0 ? state.lastId() + 1 : state.head().reservedFrom();
     long to = state.lastId() + count;
     reserved.add(new ReservedRange(subject, from, to));
-    subjects.put(subject, state.withReserved(from, to));
+    subjects.put(subject, state.withReserved(from, to, timeMillis));
     toBacklog(
         new BacklogRange(
             store.appliedIndex() + 1, subject, state.number(), state.lastId() + 1, to, 0, 0));
@@ -128,8 +129,8 @@ final class EntryWriter {
   EntryWriter expire(int limit) {
     expiredMessages = store.view().expiredMessages(timeMillis, limit);
     for (ShardView.ExpiringMessage message : expiredMessages) {
-      SubjectState state = state(message.subject());
-      subjects.put(message.subject(), state.without(1, message.frameBytes()));
+      SubjectState state = state(requireNonNull(message.subject()));
+      subjects.put(requireNonNull(message.subject()), state.without(1, message.frameBytes()));
     }
     expiredKeys = store.view().expiredKeys(timeMillis, limit);
     return this;

@@ -4,42 +4,45 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.GroupChanges;
 
 /**
  * Judges what leaders send and what clients see against the promises of docs/groups.md. It learns
  * messages and dead letters from the log, but never reads the engine's cursors.
  */
 final class Checker {
-  /** As documented; not the engine's constant, which a defect may change. */
-  private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
-
   private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  final Set<KnownDefect> knownDefects = EnumSet.noneOf(KnownDefect.class);
+  /** The subjects that have ever had a dead letter. */
+  final Set<String> subjectsWithDeadLetters = new TreeSet<>();
 
   private final World world;
   private final Map<String, SortedMap<Long, StoredMessage>> messages = new TreeMap<>();
@@ -49,7 +52,9 @@ final class Checker {
   private final Map<Long, String> groupNames = new HashMap<>();
   private final Map<Job, History> histories = new HashMap<>();
   private final Map<Long, Grant> grants = new HashMap<>();
-  private final Map<List<Object>, Term> terms = new HashMap<>();
+  private final Map<String, Long> firstIds = new HashMap<>();
+  private final Map<Long, String> groupsByEpoch = new HashMap<>();
+  private final Map<Job, StoredMessage> resent = new LinkedHashMap<>();
   private final Map<Integer, String> leaders = new HashMap<>();
   private final Map<Object, Holder> holders = new HashMap<>();
   // By group and subject: the ids of the dead letters.
@@ -67,7 +72,10 @@ final class Checker {
   }
 
   private static final class History {
-    boolean begun;
+    int starts;
+
+    /** How often a handler has failed, or has started as the only one of its worker. */
+    int evidence;
 
     /** A handler has finished it, or it is a dead letter. */
     boolean finished;
@@ -76,6 +84,7 @@ final class Checker {
     boolean confirmed;
 
     int confirmedFailures;
+    boolean wasResent;
 
     /** A handler has asked for its dead letter. */
     boolean givenUp;
@@ -84,10 +93,17 @@ final class Checker {
     long attemptBeganNanos;
   }
 
-  /** One leadership of a shard, with the tokens that workers have stated to it. */
-  private record Term(long electedNanos, Set<Long> stated) {}
+  private static final class Grant {
+    final long leaseNanos;
+    final boolean isDurable;
+    long untilNanos;
 
-  private record Grant(Term term, long nanos, long untilNanos) {}
+    Grant(long leaseMillis, boolean isDurable, long nowNanos) {
+      this.leaseNanos = TimeUnit.MILLISECONDS.toNanos(leaseMillis);
+      this.isDurable = isDurable;
+      this.untilNanos = nowNanos + leaseNanos;
+    }
+  }
 
   private static final class Pause {
     final long sinceNanos;
@@ -98,7 +114,7 @@ final class Checker {
     }
   }
 
-  private record Holder(long token, String worker) {}
+  private record Holder(Lease lease, String worker) {}
 
   Checker(World world) {
     this.world = world;
@@ -108,7 +124,6 @@ final class Checker {
 
   void elected(int shard, String node) {
     world.trace(node, "leads shard", shard);
-    terms.put(List.of(shard, node), new Term(world.nanos(), new HashSet<>()));
     leaders.put(shard, node);
   }
 
@@ -147,10 +162,48 @@ final class Checker {
               letter.ifPresentOrElse(
                   stored -> deadLettered(job, stored), () -> lettersOf(job).remove(job.id));
             });
+    for (GroupChanges.Resent each : changes.groups().resent()) {
+      if (each.message() != null) {
+        resent(
+            new Job(
+                requireNonNull(groupsByEpoch.get(each.key().epoch())),
+                each.key().subject().name(),
+                each.fromId()),
+            each.message());
+      }
+    }
+    changes.subjects().forEach((subject, state) -> keptFrom(subject, state.firstId()));
+  }
+
+  private void resent(Job job, StoredMessage message) {
+    world.trace("  resent", job);
+    resent.put(job, message);
+    History before = history(job);
+    History again = new History();
+    // The answers to the attempts before may still be on their way.
+    again.wasResent = before.finished;
+    again.evidence = before.evidence;
+    histories.put(job, again);
+  }
+
+  /** Checks that only an operator or their age removes messages that a group still needs. */
+  private void keptFrom(Subject subject, long firstId) {
+    long before = Objects.requireNonNullElse(firstIds.put(subject.name(), firstId), 0L);
+    for (StoredMessage removed :
+        of(subject.name()).subMap(Math.min(before, firstId), firstId).values()) {
+      groups.forEach(
+          (group, settings) ->
+              Violation.unless(
+                  !SubjectPattern.of(settings.getSubjects(0)).matches(subject)
+                      || isFinished(group, removed),
+                  "an unsettled message is removed",
+                  new Job(group, subject.name(), removed.id())));
+    }
   }
 
   private void changed(int shard, Group group) {
     groupNames.put(group.id(), group.name());
+    groupsByEpoch.put(group.epoch(), group.name());
     if (group.settings().getPaused()) {
       pauses.putIfAbsent(List.of(group.name(), shard), new Pause(world.nanos()));
     } else {
@@ -167,9 +220,11 @@ final class Checker {
         job);
     history.finished = true;
     lettersOf(job).add(job.id);
-    if (!history.begun) {
-      tolerate(KnownDefect.UNTRIED_DEAD_LETTER, job);
-    }
+    subjectsWithDeadLetters.add(job.subject);
+    Violation.unless(
+        history.givenUp || letter.getAttempts() <= history.evidence,
+        "a message is blamed without evidence",
+        job);
   }
 
   /** Checks a frame at the moment when a leader sends it. */
@@ -178,8 +233,6 @@ final class Checker {
       return;
     }
     String group = attach.getWorker().getGroup();
-    Term term = requireNonNull(terms.get(List.of(attach.getShard(), leader.id)));
-    attach.getWorker().getHeldList().forEach(lease -> term.stated.add(lease.getToken()));
     for (DispatchedBatch batch : frame.getBatchesList()) {
       Lease first = batch.getMessages(0).getLease();
       world.trace(
@@ -194,11 +247,10 @@ final class Checker {
           attach.getWorker().getName());
       // A pause may have separated the grant from its frame, but it extends the lease as well.
       grants.put(
-          first.getToken(),
-          new Grant(
-              term,
-              world.nanos(),
-              world.nanos() + TimeUnit.MILLISECONDS.toNanos(batch.getLeaseMillis())));
+          first.getToken(), new Grant(batch.getLeaseMillis(), attach.getDurable(), world.nanos()));
+      if (batch.getAlone() && !attach.getWorker().getReportsStart()) {
+        history(new Job(group, first)).evidence++;
+      }
       batch.getMessagesList().forEach(message -> checkGrant(leader, group, message));
       if (leader.id.equals(leaders.get(attach.getShard()))) {
         checkNotPaused(group, attach.getShard());
@@ -218,10 +270,24 @@ final class Checker {
     }
   }
 
+  /** Records the renewals that reach the current leader in time. */
+  void arrived(Node node, int shard, DispatchRequest request) {
+    for (Settlement settlement : request.getSettlementsList()) {
+      Grant grant = grant(settlement.getLease().getToken());
+      if (settlement.getAction() == Settlement.Action.EXTEND
+          && node.id.equals(leaders.get(shard))
+          && grant.untilNanos > world.nanos()) {
+        grant.untilNanos = world.nanos() + grant.leaseNanos;
+      }
+    }
+  }
+
   private void checkGrant(Node leader, String group, DispatchedMessage granted) {
     Job job = new Job(group, granted.getLease());
     int attempt = granted.getLease().getAttempt();
-    StoredMessage stored = of(job.subject).get(job.id);
+    StoredMessage stored = resent.getOrDefault(job, of(job.subject).get(job.id));
+    Violation.unless(
+        attempt <= history(job).evidence + 1, "a message is blamed without evidence", job, attempt);
     Violation.unless(
         stored != null && granted.getMessage().equals(ByteString.copyFrom(stored.frame())),
         "a worker gets what was not published",
@@ -292,29 +358,40 @@ final class Checker {
   /** Records that a worker has received a lease, and relies on it until {@link #lettingGo}. */
   void holding(String group, String worker, Lease lease) {
     Grant own = grant(lease.getToken());
-    if (own.untilNanos <= world.nanos()) {
+    if (!isValid(own, lease)) {
       return;
     }
-    Holder other = holders.put(exclusive(group, lease), new Holder(lease.getToken(), worker));
-    if (other == null
-        || other.token == lease.getToken()
-        || grant(other.token).untilNanos <= world.nanos()) {
-      return;
-    }
-    boolean isLater = own.term.electedNanos > grant(other.token).term.electedNanos;
-    Grant later = isLater ? own : grant(other.token);
-    long earlierToken = isLater ? other.token : lease.getToken();
-    boolean wasUnheard =
-        later.term.electedNanos != grant(earlierToken).term.electedNanos
-            && later.nanos - later.term.electedNanos >= GRACE_NANOS
-            && !later.term.stated.contains(earlierToken);
+    Holder other = holders.put(exclusive(group, lease), new Holder(lease, worker));
     Violation.unless(
-        wasUnheard, "two workers hold the same", new Job(group, lease), worker, other.worker);
-    tolerate(KnownDefect.ELECTION_ENDS_A_LEASE, new Job(group, lease));
+        other == null
+            || other.lease.getToken() == lease.getToken()
+            || !isValid(grant(other.lease.getToken()), other.lease),
+        "two workers hold the same",
+        new Job(group, lease),
+        worker,
+        other == null ? "" : other.worker);
+  }
+
+  /**
+   * The log has a durable lease only as a time of the cluster, and only while its message exists.
+   */
+  private boolean isValid(Grant grant, Lease lease) {
+    return grant.untilNanos > world.nanos()
+        && !(grant.isDurable && (clocksWereWrong || isGone(lease.getSubject(), lease.getId())));
+  }
+
+  private boolean isGone(String subject, long id) {
+    StoredMessage message = of(subject).get(id);
+    return message == null ? id < firstIds.getOrDefault(subject, 0L) : mayBeRemoved(message);
   }
 
   void lettingGo(String group, String worker, Lease lease) {
-    holders.remove(exclusive(group, lease), new Holder(lease.getToken(), worker));
+    holders.computeIfPresent(
+        exclusive(group, lease),
+        (key, holder) ->
+            holder.lease.getToken() == lease.getToken() && holder.worker.equals(worker)
+                ? null
+                : holder);
   }
 
   /** Returns what only one worker may hold. */
@@ -325,17 +402,29 @@ final class Checker {
   }
 
   void beginning(String group, Lease lease) {
-    history(new Job(group, lease)).begun = true;
+    history(new Job(group, lease)).starts++;
+  }
+
+  /** Returns how often a handler has begun a message. */
+  int starts(String group, String subject, long id) {
+    return history(new Job(group, subject, id)).starts;
   }
 
   void settling(String group, Settlement settlement) {
     History history = history(new Job(group, settlement.getLease()));
     history.finished |= settlement.getAction() == Settlement.Action.ACK;
+    if (settlement.getAction() == Settlement.Action.RETRY
+        || settlement.getAction() == Settlement.Action.START) {
+      history.evidence++;
+    }
     history.givenUp |= settlement.getAction() == Settlement.Action.DEAD_LETTER;
   }
 
   void confirmed(String group, Settlement settlement) {
     History history = history(new Job(group, settlement.getLease()));
+    if (history.wasResent) {
+      return;
+    }
     switch (settlement.getAction()) {
       case ACK, DEAD_LETTER -> history.confirmed = true;
       case RETRY ->
@@ -361,7 +450,7 @@ final class Checker {
         .forEach(
             missed ->
                 Violation.unless(
-                    mayBeRemoved(missed),
+                    isUnreadable(missed),
                     "a subscription has a gap",
                     missed.subject(),
                     missed.id()));
@@ -390,7 +479,7 @@ final class Checker {
 
   /** Returns whether a subject has a message after this id that cannot have been removed. */
   boolean hasMessageAfter(String subject, long id) {
-    return !of(subject).tailMap(id + 1).values().stream().allMatch(this::mayBeRemoved);
+    return !of(subject).tailMap(id + 1).values().stream().allMatch(this::isUnreadable);
   }
 
   /** Returns the messages that a group has not finished. */
@@ -407,17 +496,23 @@ final class Checker {
                 .forEach(
                     message ->
                         unfinished.add(group + " " + message.subject() + "#" + message.id())));
+    resent.forEach(
+        (job, message) -> {
+          if (!isFinished(job.group, message)) {
+            unfinished.add("resent " + job);
+          }
+        });
     return unfinished;
-  }
-
-  void tolerate(KnownDefect defect, Object where) {
-    world.trace("KNOWN DEFECT", defect, where);
-    knownDefects.add(defect);
   }
 
   private boolean isFinished(String group, StoredMessage message) {
     return history(new Job(group, message.subject().name(), message.id())).finished
         || mayBeRemoved(message);
+  }
+
+  private boolean isUnreadable(StoredMessage message) {
+    return mayBeRemoved(message)
+        || message.id() < firstIds.getOrDefault(message.subject().name(), 0L);
   }
 
   private boolean mayBeRemoved(StoredMessage message) {

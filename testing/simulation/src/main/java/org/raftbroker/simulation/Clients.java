@@ -5,8 +5,10 @@ import static java.time.Duration.ofSeconds;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -15,18 +17,21 @@ import org.raftbroker.engine.queue.GroupDefinition;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.proto.admin.SubjectId;
+import org.raftbroker.retention.RetentionPolicy;
 
 /**
  * The programs around a cluster: a publisher, an operator, workers under a supervisor, and
  * subscribers.
  */
 final class Clients {
-  /** Longer than progress may take. */
-  private static final Duration FAR_DELAY = Duration.ofMinutes(5);
+  /** The subjects of the retention policy, if the seed has one. */
+  static final String CLEANED = "a.";
 
   private final Cluster cluster;
   private final World world;
@@ -34,7 +39,9 @@ final class Clients {
   private final List<String> groups = new ArrayList<>();
   private final List<SimulatedWorker> workers = new ArrayList<>();
   private final List<SimulatedSubscriber> subscribers = new ArrayList<>();
+  private final Set<SimulatedWorker> ended = new HashSet<>();
   private final int subjects;
+  final boolean cleansUp;
   private boolean hasFaults = true;
   private int published;
 
@@ -42,6 +49,7 @@ final class Clients {
     this.cluster = cluster;
     this.world = cluster.world;
     this.operator = new SimulatedProcess(world, "operator");
+    this.cleansUp = world.chance(0.4);
     this.subjects = world.anyOf(List.of(1, 3, 3, 12));
   }
 
@@ -75,6 +83,11 @@ final class Clients {
       cluster.checker.created(name, settings);
       await(engine -> engine.groups.create(name, settings, GroupStart.getDefaultInstance()));
     }
+    if (cleansUp) {
+      var policy =
+          new RetentionPolicy(SubjectPattern.of(CLEANED + ">"), SubjectSettings.DEFAULT, true, 4);
+      await(engine -> engine.retention.set(policy));
+    }
   }
 
   /** Starts the programs. They publish and have faults until {@link #endFaults}. */
@@ -86,7 +99,14 @@ final class Clients {
     subscribers.add(new SimulatedSubscriber(cluster, "pattern", "b.>"));
     subscribers.forEach(SimulatedSubscriber::connect);
     publishRegularly();
-    operator.main.every(ofSeconds(1), ofSeconds(1), () -> groups.forEach(this::dropDeadLetters));
+    operator.main.every(ofSeconds(1), ofSeconds(1), () -> groups.forEach(this::removeDeadLetters));
+    operator.main.every(ofSeconds(1), ofSeconds(1), this::supervise);
+    if (world.chance(0.3)) {
+      SimulatedReceiver receiver = new SimulatedReceiver(cluster, groups.get(0));
+      for (int poll = 0; poll < 5; poll++) {
+        receiver.process.main.schedule(world.between(0, 15_000), receiver::poll);
+      }
+    }
     if (world.chance(0.05)) {
       operator.main.schedule(
           world.between(0, 10_000),
@@ -137,11 +157,18 @@ final class Clients {
   }
 
   private NewMessage message(String subject, Duration delay) {
-    String body = (world.chance(0.02) ? SimulatedWorker.POISON : "job") + ++published;
+    return message(
+        subject,
+        world.chance(0.02) ? SimulatedWorker.POISON : "job",
+        world.chance(0.05) ? 2 : 0,
+        delay);
+  }
+
+  private NewMessage message(String subject, String kind, int expirationSeconds, Duration delay) {
     return new NewMessage(
         new Subject(subject),
-        ByteString.copyFromUtf8(body),
-        world.chance(0.05) ? 2 : 0,
+        ByteString.copyFromUtf8(kind + ++published),
+        expirationSeconds,
         Map.of(),
         null,
         NewMessage.ANY_HEAD,
@@ -171,7 +198,17 @@ final class Clients {
     } else {
       workers.get(number).leave();
     }
-    world.after(world.between(1_100, 3_000), () -> replace(number));
+  }
+
+  /** Restarts the workers that have ended, a second or two later. */
+  private void supervise() {
+    for (int number = 0; number < workers.size(); number++) {
+      SimulatedWorker worker = workers.get(number);
+      if (!worker.process.isAlive() && !ended.add(worker)) {
+        ended.remove(worker);
+        replace(number);
+      }
+    }
   }
 
   private void replace(int number) {
@@ -220,7 +257,7 @@ final class Clients {
   }
 
   /** Lets the subjects continue that dead letters have stopped. */
-  private void dropDeadLetters(String name) {
+  private void removeDeadLetters(String name) {
     var unused =
         cluster.call(
             operator,
@@ -241,7 +278,9 @@ final class Clients {
                                                   engine.groups.apply(
                                                       group,
                                                       Step.of(
-                                                          Step.Kind.DROP,
+                                                          hasFaults && world.chance(0.5)
+                                                              ? Step.Kind.RESEND
+                                                              : Step.Kind.DROP,
                                                           new Subject(letter.getSubject()),
                                                           letter.getId()));
                                             }))));
@@ -264,14 +303,14 @@ final class Clients {
         .forEach(this::replace);
   }
 
-  /** Purges a message that a group holds back for long, and publishes another one behind it. */
-  void purgeDelayedMessage() {
-    Subject subject = new Subject("far");
-    await(engine -> engine.shards.of(subject).publish(List.of(message("far", FAR_DELAY))));
-    world.run(ofSeconds(1));
-    cluster.checker.purging("far", 1);
-    await(engine -> engine.shards.of(subject).purge(subject, 1));
-    await(engine -> engine.shards.of(subject).publish(List.of(message("far", Duration.ZERO))));
+  /** Publishes a message whose body begins with {@code kind}, and returns its id. */
+  long publishOne(String name, String kind, Duration delay) {
+    NewMessage message = message(name, kind, 0, delay);
+    return await(engine -> engine.shards.of(message.subject()).publish(List.of(message))).id(0);
+  }
+
+  void killWorkers() {
+    workers.forEach(SimulatedWorker::kill);
   }
 
   /** Returns what workers and subscribers have not finished, and the groups that report work. */
@@ -299,7 +338,7 @@ final class Clients {
   }
 
   /** Runs a request that a cluster without faults must answer. */
-  private <T> T await(Function<Engine, CompletableFuture<T>> request) {
+  <T> T await(Function<Engine, CompletableFuture<T>> request) {
     CompletableFuture<T> response = cluster.call(operator, request);
     world.runUntil(ofSeconds(10), response::isDone);
     return response

@@ -4,6 +4,7 @@ import static java.time.Duration.ofSeconds;
 import static java.util.Objects.requireNonNull;
 
 import java.lang.reflect.Proxy;
+import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +17,8 @@ import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
+import org.raftbroker.engine.retention.RetentionPolicies;
+import org.raftbroker.engine.retention.Sweepers;
 import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.engine.subscription.Feeds;
@@ -50,6 +53,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
   final SimulatedProcess process;
   final Shards shards;
   final Groups groups;
+  final RetentionPolicies retention;
   final CursorDelivery delivery;
   final PatternDelivery patterns;
 
@@ -58,6 +62,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
   private final List<ReplicatedShard> replicated = new ArrayList<>();
   private final Dispatchers dispatchers;
   private final Matches matches;
+  private final Sweepers sweepers;
 
   Engine(Cluster cluster, Node node) {
     this.cluster = cluster;
@@ -91,15 +96,20 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
     matches = new Matches(replicated, scheduler);
     patterns = new PatternDelivery(shards, matches, this, node, scheduler, (messages, bytes) -> {});
     dispatchers = new Dispatchers(replicated, node, scheduler, GROUP_HEAP_BYTES);
-    groups = new Groups(new Leaders(node.id, shards, dispatchers, this, scheduler), node);
+    Leaders leaders = new Leaders(node.id, shards, dispatchers, this, scheduler);
+    groups = new Groups(leaders, node);
+    retention = new RetentionPolicies(node.id, shards, leaders::ask, scheduler);
+    sweepers = new Sweepers(replicated, node, scheduler);
   }
 
   void start() {
     node.replicas.forEach(
-        replica -> replica.start(ApplyListener.all(delivery, dispatchers, matches)));
+        replica -> replica.start(ApplyListener.all(delivery, dispatchers, matches, sweepers)));
     delivery.start();
     dispatchers.start();
     groups.startRepairs();
+    retention.startRepairs();
+    sweepers.start();
     process.main.every(ofSeconds(1), ofSeconds(1), this::removeExpired);
   }
 
@@ -113,7 +123,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
 
   /** Returns the parts whose memory is checked. */
   List<Object> parts() {
-    return List.of(replicated, delivery, matches, patterns, dispatchers, groups);
+    return List.of(replicated, delivery, matches, patterns, dispatchers, groups, sweepers);
   }
 
   /** Returns leaders whose links all pass through {@link #attach}, where the checker sees them. */
@@ -128,9 +138,13 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
 
   private final class RemoteLink implements Link {
     private final Network.Connection connection;
+    private final Node node;
+    private final int shard;
     private @Nullable Link atLeader;
 
     RemoteLink(Engine leader, Attach attach, Consumer<DispatchResponse> frames) {
+      this.node = leader.node;
+      this.shard = attach.getShard();
       var broken =
           DispatchResponse.newBuilder()
               .setRefusal(Refusals.noLeader(attach.getShard(), "the connection broke").toProto())
@@ -159,7 +173,11 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
 
     @Override
     public void send(DispatchRequest request) {
-      connection.toServer(() -> requireNonNull(atLeader).send(request));
+      connection.toServer(
+          () -> {
+            cluster.checker.arrived(node, shard, request);
+            requireNonNull(atLeader).send(request);
+          });
     }
 
     @Override

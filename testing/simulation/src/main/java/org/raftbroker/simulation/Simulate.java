@@ -12,7 +12,7 @@ public final class Simulate {
       Usage: testing/simulate SEED          prints the trace of one seed, and its digest last
              testing/simulate FIRST LAST    runs these seeds on all processors, and lists those that fail
 
-      A seed is a whole number. The exit code is 1 if a promise was broken, other than by a known defect.""";
+      A seed is a whole number. The exit code is 1 if a promise was broken.""";
 
   private Simulate() {}
 
@@ -35,30 +35,14 @@ public final class Simulate {
     if (result.failure() != null) {
       result.failure().printStackTrace(System.out);
     }
-    System.out.printf(
-        "seed %s %s; known defects: %s%n",
-        seed, result.failure() == null ? "passed" : "FAILED", result.knownDefects());
+    System.out.printf("seed %s %s%n", seed, result.failure() == null ? "passed" : "FAILED");
     System.out.println(result.digest());
     return result.failure() == null;
   }
 
   private static boolean search(long first, long last) {
     long beginNanos = System.nanoTime();
-    List<Simulation.Result> notable =
-        run(first, last)
-            .filter(result -> result.failure() != null || !result.knownDefects().isEmpty())
-            .toList();
-    for (KnownDefect defect : KnownDefect.values()) {
-      List<Long> seeds =
-          notable.stream()
-              .filter(result -> result.knownDefects().contains(defect))
-              .map(Simulation.Result::seed)
-              .toList();
-      System.out.printf(
-          "known defect %s in %s seeds, first %s%n",
-          defect, seeds.size(), seeds.subList(0, Math.min(10, seeds.size())));
-    }
-    List<String> failures = failures(notable.stream());
+    List<String> failures = failures(run(first, last));
     failures.forEach(System.out::println);
     System.out.printf(
         "%s seeds in %s s, %s failed%n",

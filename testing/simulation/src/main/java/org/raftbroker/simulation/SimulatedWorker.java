@@ -2,8 +2,8 @@ package org.raftbroker.simulation;
 
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
-import static java.util.Objects.requireNonNull;
 
+import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -28,33 +29,67 @@ import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
+import org.raftbroker.time.Scheduler;
 
 /**
  * One process of a worker. It follows broker.proto as the client libraries do, and its handlers
- * fail, delay and hang.
+ * fail, delay, hang and kill it.
  */
 final class SimulatedWorker {
   /** A message with this body prefix fails in every attempt. */
   static final String POISON = "poison";
 
+  /** A message with this body prefix kills its worker. */
+  static final String KILLER = "killer";
+
+  /** A message with this body prefix takes {@link #LONG_JOB}. */
+  static final String LONG = "long";
+
+  static final Duration LONG_JOB = ofSeconds(45);
+
+  private static final Duration HANDLER_LIMIT = ofSeconds(15);
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   final SimulatedProcess process;
-
   private final Cluster cluster;
   private final World world;
   private final Worker identity;
   private final BooleanSupplier hasFaults;
   // Of the messages, so many take seconds.
   private final double slowShare;
-  // By token: what the handlers have not finished.
-  private final Map<Long, Deque<DispatchedMessage>> batches = new LinkedHashMap<>();
-  private final Set<Long> lost = new HashSet<>();
+  private final Map<Long, Batch> batches = new LinkedHashMap<>();
   private final Map<Lease, Settlement> unanswered = new LinkedHashMap<>();
+  private final Set<Long> lost = new HashSet<>();
   private @Nullable Call call;
   private int reconnects;
+  private int stuckHandlers;
   private long heardNanos;
-  private boolean hangs;
+  private long heldUntilNanos;
+
+  /** What the handlers have not finished of a batch. */
+  private static final class Batch {
+    final Deque<DispatchedMessage> messages;
+    final long renewalNanos;
+    long renewedNanos;
+    boolean mustReportStart;
+    // Set while a handler runs that stops when it is told to.
+    Scheduler.@Nullable Timer handler;
+
+    Batch(DispatchedBatch batch, long nowNanos) {
+      messages = new ArrayDeque<>(batch.getMessagesList());
+      renewalNanos = TimeUnit.MILLISECONDS.toNanos(batch.getLeaseMillis()) / 3;
+      renewedNanos = nowNanos;
+      mustReportStart = batch.getAlone();
+    }
+
+    Lease lease() {
+      return messages.element().getLease();
+    }
+
+    Settlement.Builder settlement(Settlement.Action action) {
+      return Settlement.newBuilder().setLease(lease()).setAction(action);
+    }
+  }
 
   SimulatedWorker(Cluster cluster, String host, String group, BooleanSupplier hasFaults) {
     this.cluster = cluster;
@@ -69,15 +104,16 @@ final class SimulatedWorker {
             .setName(host + "/" + (session & 0xff))
             .setSession(session)
             .setConcurrency(world.anyOf(List.of(1, 2, 8)))
+            .setReportsStart(true)
             .build();
   }
 
   void start() {
-    process.main.every(Duration.ZERO, ofMillis(500), this::reconnectIfSilent);
+    process.main.every(Duration.ZERO, ofMillis(250), this::tick);
   }
 
   boolean hangs() {
-    return hangs;
+    return stuckHandlers > 0;
   }
 
   void kill() {
@@ -98,105 +134,174 @@ final class SimulatedWorker {
     world.after(ofSeconds(1), () -> cluster.network.kill(process));
   }
 
-  private void reconnectIfSilent() {
-    if (call != null && world.nanos() - heardNanos < SILENCE_NANOS) {
-      return;
+  private void tick() {
+    if (call == null || world.nanos() - heardNanos >= SILENCE_NANOS) {
+      reconnect();
     }
+    for (Batch batch : List.copyOf(batches.values())) {
+      if (batch.handler != null && world.nanos() >= heldUntilNanos) {
+        stop(batch);
+      } else if (world.nanos() - batch.renewedNanos >= batch.renewalNanos) {
+        batch.renewedNanos = world.nanos();
+        send(batch.settlement(Settlement.Action.EXTEND).build());
+      }
+    }
+  }
+
+  private void reconnect() {
     if (call != null) {
       call.connection.close();
     }
     Worker.Builder stated = identity.toBuilder().setReconnects(reconnects++);
     Stream.concat(
             unanswered.keySet().stream(),
-            batches.values().stream().flatMap(Deque::stream).map(DispatchedMessage::getLease))
+            batches.values().stream()
+                .flatMap(batch -> batch.messages.stream())
+                .map(DispatchedMessage::getLease))
         .filter(lease -> !lost.contains(lease.getToken()))
+        .distinct()
         .forEach(stated::addHeld);
     heardNanos = world.nanos();
     call = new Call(cluster.anyEngine(), stated.build());
     List<Settlement> again = List.copyOf(unanswered.values());
+    reportStuckHandlers();
     call.send(relay -> relay.settle(again));
+  }
+
+  private void reportStuckHandlers() {
+    int count = stuckHandlers;
+    if (call != null) {
+      call.send(relay -> relay.setStuckHandlers(count));
+    }
   }
 
   private void receive(
       List<DispatchedBatch> received, List<Relay.Result> results, ConsumeResponse rest) {
     heardNanos = world.nanos();
-    lost.addAll(rest.getLostList());
-    for (Relay.Result result : results) {
-      Settlement settlement = unanswered.remove(result.lease());
-      Violation.unless(
-          settlement != null, "a worker gets a result that it did not ask for", identity.getName());
-      world.trace(
-          identity.getName(),
-          "learns",
-          result.lease().getSubject(),
-          result.lease().getId(),
-          result.status());
-      if (result.status() == SettleStatus.SETTLED) {
-        cluster.checker.confirmed(identity.getGroup(), requireNonNull(settlement));
-      }
+    if (rest.getHeldMillis() > 0) {
+      heldUntilNanos = heardNanos + TimeUnit.MILLISECONDS.toNanos(rest.getHeldMillis());
     }
-    for (DispatchedBatch batch : received) {
-      var messages = new ArrayDeque<>(batch.getMessagesList());
-      messages.forEach(
-          message ->
-              cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
-      batches.put(messages.element().getLease().getToken(), messages);
-      handle(messages);
+    for (DispatchedBatch each : received) {
+      Batch batch = new Batch(each, heardNanos);
+      batches.put(batch.lease().getToken(), batch);
+    }
+    results.forEach(this::learn);
+    for (long token : rest.getLostList()) {
+      lost.add(token);
+      Optional.ofNullable(batches.get(token)).ifPresent(this::stop);
+    }
+    List.copyOf(batches.values()).forEach(this::startIfAllowed);
+  }
+
+  private void learn(Relay.Result result) {
+    Lease lease = result.lease();
+    Settlement settlement = unanswered.remove(lease);
+    // The result of a START may arrive after its batch was lost and released.
+    Violation.unless(
+        settlement != null || lost.contains(lease.getToken()),
+        "a worker gets a result that it did not ask for",
+        identity.getName());
+    world.trace(identity.getName(), "learns", lease.getSubject(), lease.getId(), result.status());
+    Batch batch = batches.get(lease.getToken());
+    if (result.status() == SettleStatus.SETTLED && settlement != null) {
+      cluster.checker.confirmed(identity.getGroup(), settlement);
+    } else if (batch != null
+        && settlement != null
+        && settlement.getAction() == Settlement.Action.START) {
+      stop(batch);
     }
   }
 
-  private void handle(Deque<DispatchedMessage> batch) {
-    Lease lease = batch.element().getLease();
-    cluster.checker.beginning(identity.getGroup(), lease);
+  private void startIfAllowed(Batch batch) {
+    if (batch.handler != null
+        || !process.isAlive()
+        || world.nanos() >= heldUntilNanos
+        || unanswered.containsKey(batch.lease())) {
+      return;
+    }
+    if (batch.mustReportStart) {
+      batch.mustReportStart = false;
+      submit(batch.settlement(Settlement.Action.START).build());
+      return;
+    }
+    batch.messages.forEach(
+        message ->
+            cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
+    cluster.checker.beginning(identity.getGroup(), batch.lease());
+    handle(
+        batch,
+        MessageFrame.decode(batch.messages.element().getMessage().toByteArray())
+            .getBody()
+            .toStringUtf8());
+  }
+
+  private void handle(Batch batch, String body) {
     double fate = hasFaults.getAsBoolean() ? world.random.nextDouble() : 1;
-    Settlement.Builder settlement =
-        Settlement.newBuilder().setLease(lease).setAction(Settlement.Action.ACK);
+    Settlement.Builder settlement = batch.settlement(Settlement.Action.ACK);
     Duration work = world.between(0, fate < slowShare ? 12_000 : fate < 0.1 ? 2_000 : 30);
-    if (MessageFrame.decode(batch.element().getMessage().toByteArray())
-        .getBody()
-        .toStringUtf8()
-        .startsWith(POISON)) {
+    if (body.startsWith(KILLER)) {
+      batch.handler = process.main.schedule(world.between(0, 5), this::kill);
+      return;
+    } else if (body.startsWith(LONG)) {
+      work = LONG_JOB;
+    } else if (body.startsWith(POISON)) {
       settlement.setAction(Settlement.Action.RETRY).setReason("it is poison");
     } else if (fate < 0.005) {
       world.trace(identity.getName(), "hangs");
-      hangs = true;
+      batch.handler =
+          process.main.schedule(
+              HANDLER_LIMIT,
+              () -> {
+                stuckHandlers++;
+                reportStuckHandlers();
+                settle(
+                    batch,
+                    settlement.setAction(Settlement.Action.RETRY).setReason("it hangs").build());
+              });
       return;
-    } else if (fate < 0.03) {
-      send(settlement.clone().setAction(Settlement.Action.EXTEND).setLeaseMillis(25_000).build());
     } else if (fate > 0.75 && fate < 0.9) {
       settlement.setAction(Settlement.Action.RETRY).setReason("it failed");
     } else if (fate > 0.9 && fate < 0.95) {
       settlement.setAction(Settlement.Action.RELEASE).setDelayMillis(world.anyOf(List.of(0, 700)));
-    } else if (fate > 0.95 && fate < 0.96) {
+    } else if (fate > 0.95 && fate < 0.97) {
       settlement.setAction(Settlement.Action.DEAD_LETTER).setReason("it is invalid");
     }
-    process.main.schedule(work, () -> settle(batch, settlement.build()));
+    batch.handler = process.main.schedule(work, () -> settle(batch, settlement.build()));
   }
 
-  private void settle(Deque<DispatchedMessage> batch, Settlement settlement) {
+  private void stop(Batch batch) {
+    if (batch.handler != null) {
+      batch.handler.cancel();
+    }
+    settle(batch, batch.settlement(Settlement.Action.RELEASE).build());
+  }
+
+  private void settle(Batch batch, Settlement settlement) {
+    letGo(batch);
+    batch.messages.remove();
+    batch.handler = null;
+    batch.renewedNanos = world.nanos();
+    submit(settlement);
+    if (batch.messages.isEmpty() || settlement.getAction() != Settlement.Action.ACK) {
+      batches.remove(settlement.getLease().getToken());
+    } else {
+      startIfAllowed(batch);
+    }
+  }
+
+  private void letGo(Batch batch) {
+    batch.messages.forEach(
+        message ->
+            cluster.checker.lettingGo(identity.getGroup(), identity.getName(), message.getLease()));
+  }
+
+  /** Sends a settlement on each stream until it has a result. */
+  private void submit(Settlement settlement) {
     Lease lease = settlement.getLease();
     world.trace(identity.getName(), settlement.getAction(), lease.getSubject(), lease.getId());
-    letGo(batch);
-    batch.remove();
     cluster.checker.settling(identity.getGroup(), settlement);
     unanswered.put(lease, settlement);
     send(settlement);
-    if (batch.isEmpty()
-        || settlement.getAction() != Settlement.Action.ACK
-        || lost.contains(lease.getToken())) {
-      batches.remove(lease.getToken());
-    } else {
-      batch.forEach(
-          message ->
-              cluster.checker.holding(identity.getGroup(), identity.getName(), message.getLease()));
-      handle(batch);
-    }
-  }
-
-  private void letGo(Deque<DispatchedMessage> batch) {
-    batch.forEach(
-        message ->
-            cluster.checker.lettingGo(identity.getGroup(), identity.getName(), message.getLease()));
   }
 
   private void send(Settlement settlement) {

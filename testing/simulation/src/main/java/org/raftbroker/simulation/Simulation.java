@@ -5,7 +5,7 @@ import static java.time.Duration.ofSeconds;
 import static java.util.Objects.requireNonNull;
 
 import java.time.Duration;
-import java.util.Set;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -14,25 +14,24 @@ import org.jspecify.annotations.Nullable;
 final class Simulation {
   private static final Duration FAULTS = ofSeconds(20);
 
-  /** After the last fault: an extended lease, a wrong clock, and all attempts of some poison. */
+  /** After the last fault: a lease, a wrong clock, and all attempts of some poison. */
   private static final Duration PROGRESS = ofSeconds(90);
 
   /** A leader keeps a group without workers for a minute. */
-  private static final Duration IDLE = ofSeconds(70);
+  private static final Duration IDLE = ofSeconds(75);
 
-  /**
-   * For two groups, at a leader of two shards: 64 wait for a time, and three times as many for a
-   * worker.
-   */
-  private static final int MAX_SUBJECTS = 2 * 4 * 64;
+  /** Until the leaders no longer wait for the workers that the operator has restarted. */
+  private static final Duration SESSIONS = ofSeconds(11);
+
+  /** For two groups, at a leader of two shards: each has about 150 idle ones and as many busy. */
+  private static final int MAX_SUBJECTS = 600;
 
   /**
    * The result of a seed.
    *
-   * @param failure null if every promise held, except for the known defects
+   * @param failure null if every promise held
    */
-  record Result(
-      long seed, String digest, Set<KnownDefect> knownDefects, @Nullable Throwable failure) {}
+  record Result(long seed, String digest, @Nullable Throwable failure) {}
 
   private final World world;
   private final Cluster cluster;
@@ -57,7 +56,7 @@ final class Simulation {
       } catch (Violation | RuntimeException e) {
         failure = e;
       }
-      return new Result(seed, world.digest(), cluster.checker.knownDefects, failure);
+      return new Result(seed, world.digest(), failure);
     }
   }
 
@@ -74,6 +73,7 @@ final class Simulation {
     clients.stop();
     world.run(IDLE);
     checkNothingIsLeft(idle);
+    checkNoRowsAreLeft();
   }
 
   private void workUnderFaults() {
@@ -95,11 +95,19 @@ final class Simulation {
     if (!world.runUntil(PROGRESS, () -> clients.unfinished().isEmpty())) {
       throw new Violation("work is not finished after the faults", clients.unfinished());
     }
-    if (world.chance(0.02)) {
-      clients.purgeDelayedMessage();
-      if (!world.runUntil(ofSeconds(10), () -> clients.unfinished().isEmpty())) {
-        cluster.checker.tolerate(KnownDefect.REMOVED_MESSAGE_BLOCKS, clients.unfinished());
-      }
+    if (world.chance(0.25)) {
+      world.run(SESSIONS);
+      new Scenarios(cluster, clients).runAny();
+    }
+  }
+
+  private void checkNoRowsAreLeft() {
+    for (Node node : clients.cleansUp ? cluster.nodes : List.<Node>of()) {
+      node.replicas.forEach(
+          replica -> {
+            var left = replica.store.reader().subjects(Clients.CLEANED, "", 9);
+            Violation.unless(left.isEmpty(), "a finished subject keeps its rows", left);
+          });
     }
   }
 

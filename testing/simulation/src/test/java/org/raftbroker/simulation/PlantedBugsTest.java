@@ -23,17 +23,24 @@ final class PlantedBugsTest {
       "broker-engine/src/main/java/org/raftbroker/engine/queue/dispatch/";
 
   enum Bug {
-    NO_GRACE_PERIOD(
+    NO_WAIT_FOR_WORKERS(
+        DISPATCH + "Sessions",
+        "return awaited.isEmpty();",
+        "return true;",
+        "two workers hold the same"),
+    WORKERS_RELY_FOR_TOO_LONG(
         DISPATCH + "LeaderTerm",
-        "return isNew() &&",
-        "return false &&",
+        "SESSION_NANOS = TimeUnit.SECONDS.toNanos(10)",
+        "SESSION_NANOS = TimeUnit.SECONDS.toNanos(2)",
         "two workers hold the same"),
-    /** The first seeds found this in the product: it leased what the next leader had committed. */
-    A_REPLACED_LEADER_LEASES(
-        DISPATCH + "GroupQueues",
-        "if (term.continues())",
-        "if (true)",
-        "two workers hold the same"),
+    EVERY_DEATH_COUNTS(
+        DISPATCH + "Leases", "!batch.isToBlame()", "false", "blamed without evidence"),
+    NO_DEATH_COUNTS(DISPATCH + "Leases", "!batch.isToBlame()", "true", "kills workers for ever"),
+    RETENTION_IGNORES_A_GROUP(
+        "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
+        "cursor.firstId() - 1",
+        "cursor.firstId()",
+        "an unsettled message is removed"),
     CONFIRMED_BEFORE_THE_COMMIT(
         DISPATCH + "SettleResults",
         "results = new SettleStatus[count];",
@@ -49,15 +56,15 @@ final class PlantedBugsTest {
         "skip(queue, id, foundId - 1)",
         "skip(queue, id, foundId)",
         "a message overtakes|work is not finished"),
-    THE_GRACE_PERIOD_NEVER_ENDS(
-        DISPATCH + "GroupQueue", "scheduler.resumePostponed();", "", "work is not finished"),
+    THE_WAIT_NEVER_ENDS(
+        DISPATCH + "Sessions", "&& !term.isNew()", "&& false", "work is not finished"),
     ONE_ATTEMPT(
         DISPATCH + "Leases",
-        "lease.getAttempt() >= group.settings().getMaxAttempts()",
+        "lease.getAttempt() >= cursors.group().settings().getMaxAttempts()",
         "true",
         "a dead letter has attempts left"),
     NO_BACKOFF(
-        DISPATCH + "Leases", "group.backoffMillis(lease.getAttempt())", "0", "a retry is early"),
+        DISPATCH + "Leases", "cursors.group().backoffMillis(attempt)", "0", "a retry is early"),
     NO_PAUSE(
         DISPATCH + "GroupQueue",
         "!group().settings().getPaused() &&",
@@ -65,15 +72,11 @@ final class PlantedBugsTest {
         "a paused group continues"),
     NO_STOP(DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues"),
     SUBJECTS_HAVE_NO_LIMIT(
-        DISPATCH + "MemoryLimits",
-        "Math.min(MAX_SUBJECTS, inFlight() / 4)",
-        "1 << 20",
+        DISPATCH + "MemoryBudget",
+        "Math.max(MIN_BYTES, 2 * freeBytes)",
+        "1L << 30",
         "too many subjects"),
-    CLOSED_WORKERS_STAY(
-        DISPATCH + "Workers",
-        "worker.isClosed() && worker.tokens().isEmpty()",
-        "false",
-        "memory is not freed");
+    CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed");
 
     private final String source;
     private final String right;

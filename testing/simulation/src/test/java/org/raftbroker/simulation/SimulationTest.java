@@ -9,8 +9,7 @@ import org.junit.jupiter.api.Test;
 /** A failure names its seed. Replay it with {@code ./test --simulate SEED}. */
 @Tag("simulation")
 final class SimulationTest {
-  private static final int ALL_SEEDS = 1_000;
-  private static final int SEEDS = Integer.getInteger("simulation.seeds", ALL_SEEDS);
+  private static final int SEEDS = Integer.getInteger("simulation.seeds", 1_000);
 
   @Test
   void aSeedGivesTheSameTraceAgainAndAnotherSeedAnother() {
@@ -21,14 +20,7 @@ final class SimulationTest {
   }
 
   @Test
-  void onlyTheKnownDefectsBreakPromises() {
-    List<Simulation.Result> results = Simulate.run(1, SEEDS).toList();
-
-    assertThat(Simulate.failures(results.stream())).isEmpty();
-    if (SEEDS >= ALL_SEEDS) {
-      assertThat(results.stream().flatMap(result -> result.knownDefects().stream()).distinct())
-          .as("a defect that no seed shows must leave the list")
-          .containsExactlyInAnyOrder(KnownDefect.values());
-    }
+  void noSeedBreaksAPromise() {
+    assertThat(Simulate.failures(Simulate.run(1, SEEDS))).isEmpty();
   }
 }

@@ -151,7 +151,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                 group, page.getAfter().getSubject(), page.getAfter().getId(), page.getLimit())) {
       if (!failure.subject().equals(subject)) {
         subject = failure.subject();
-        cursor = reader().cursor(group, subject);
+        cursor = reader().cursor(group, failure.subject());
       }
       // It may just have been settled. It is still listed, so that only the last page is short.
       Cursor.Open open =
@@ -159,7 +159,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
               cursor.unsettled(failure.id()), new Cursor.Open(failure.id(), 0, 0, 0));
       retries.add(
           Retry.newBuilder()
-              .setSubject(subject.name())
+              .setSubject(failure.subject().name())
               .setId(failure.id())
               .setAttempt(open.failures() + 1)
               .setLastFailure(failure.reason())

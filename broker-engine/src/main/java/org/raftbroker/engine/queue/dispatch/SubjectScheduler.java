@@ -68,6 +68,8 @@ final class SubjectScheduler {
   private final @Nullable Shares shares;
   private long sequence;
   private int ready;
+  // Since the last tick.
+  private boolean hasEvictedWaiting;
 
   private static final class Bucket {
     final NavigableSet<SubjectQueue> due = new TreeSet<>(OLDEST_FIRST);
@@ -140,7 +142,8 @@ final class SubjectScheduler {
 
   /** A clock that was ahead has left its time in the log, but must not delay messages. */
   private long horizonMillis(long nowMillis) {
-    return Math.max(nowMillis, reader.lastTimeMillis());
+    // Without room for the delayed ones among them, they would be read and evicted without end.
+    return hasEvictedWaiting ? nowMillis : Math.max(nowMillis, reader.lastTimeMillis());
   }
 
   private void leaveToIndex(Pending pending) {
@@ -327,6 +330,7 @@ final class SubjectScheduler {
 
   /** Evicts the queues that are due last, until the others fit. Each bucket keeps its first one. */
   void trim() {
+    hasEvictedWaiting |= idle.isFull() && !waiting.isEmpty();
     trim(waiting, 0);
     if (idle.isFull()) {
       // The longest lines first, down to the average.
@@ -398,6 +402,7 @@ final class SubjectScheduler {
 
   /** Puts the queues that have become due in line. */
   void tick(long nowMillis) {
+    hasEvictedWaiting = false;
     while (!waiting.isEmpty() && waiting.first().placement.dueMillis <= nowMillis) {
       place(waiting.first(), nowMillis);
     }

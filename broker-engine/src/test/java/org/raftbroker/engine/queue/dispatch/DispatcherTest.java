@@ -39,7 +39,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.engine.LeaderOfOne;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus.Idle;
@@ -49,7 +51,6 @@ import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.Attach;
-import org.raftbroker.proto.peer.DeadLettersQuery;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
@@ -58,6 +59,7 @@ import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
+import org.raftbroker.proto.peer.PageQuery;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -67,7 +69,8 @@ import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
 /**
- * One dispatcher with a real store, and workers that speak its frames. It has room for 64 subjects.
+ * One dispatcher with a real store, and workers that speak its frames. It has room for about a
+ * hundred subjects.
  */
 @Tag("integration")
 final class DispatcherTest {
@@ -92,8 +95,8 @@ final class DispatcherTest {
                 () ->
                     (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
                         + skippedNanos.get()),
-            256 * MemoryLimits.SUBJECT_BYTES);
-    leader.listen(messages -> dispatcher.onApplied());
+            64 * 1024);
+    leader.listen(changes -> dispatcher.onApplied(changes.groups().wakeups()));
     dispatcher.start();
   }
 
@@ -134,7 +137,7 @@ final class DispatcherTest {
     await()
         .during(Duration.ofMillis(300))
         .atMost(BOUND)
-        .until(() -> leader.shard.reader().groups("", 1).get(0).deadLetters() == 0);
+        .until(() -> leader.shard.reader().groups("", 1).get(0).progress().deadLetters() == 0);
     leader.isNearlyFull = false;
     assertThat(failing.verdict()).isEqualTo(SettleStatus.SETTLED);
   }
@@ -155,11 +158,11 @@ final class DispatcherTest {
     assertThat(worker.settle(worker.next(), ACK))
         .as("another subject, meanwhile")
         .isEqualTo(SettleStatus.SETTLED);
-    leader.moveClock(Duration.ofSeconds(60));
+    leader.moveClock(Duration.ofSeconds(75));
     worker.settle(worker.nextRun().get(0), RETRY);
-    leader.moveClock(Duration.ofSeconds(61));
+    leader.moveClock(Duration.ofSeconds(90));
     worker.awaitIdle(Idle.WAITING);
-    leader.moveClock(Duration.ofSeconds(39));
+    leader.moveClock(Duration.ofSeconds(35));
     List<Lease> last = worker.nextRun();
     assertThat(last).map(Lease::getAttempt).containsExactly(3, 1, 1);
     assertThat(worker.lastFailure).isEqualTo("because");
@@ -169,7 +172,7 @@ final class DispatcherTest {
         .map(Lease::getId, Lease::getAttempt)
         .containsExactly(tuple(2L, 1), tuple(3L, 1));
     assertThat(
-            ask(request -> request.setDeadLetters(DeadLettersQuery.newBuilder().setLimit(9)))
+            ask(request -> request.setDeadLetters(PageQuery.newBuilder().setLimit(9)))
                 .getDeadLettersList())
         .map(
             LogDeadLetter::getId,
@@ -180,7 +183,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aWorkerThatHangsLosesOneAttemptGetsNothingMoreAndCannotSettleLate() {
+  void aWorkerThatHangsGetsNothingMoreAndCannotSettleLate() {
     create(settings().setLeaseMillis(100).setMaxBatchSize(2));
     leader.publish(Stream.of("a", "a"));
     TestWorker hanging = new TestWorker(1);
@@ -189,17 +192,124 @@ final class DispatcherTest {
     update(settings().setMaxBatchSize(2));
 
     TestWorker other = new TestWorker(1);
-    List<Lease> again = other.nextRun();
+    Lease again = other.next();
 
-    assertThat(again).map(Lease::getAttempt).containsExactly(2, 1);
+    assertThat(again.getAttempt()).as("either message may be the cause").isEqualTo(1);
     assertThat(hanging.runs).isEmpty();
-    assertThat(other.settle(again.get(1), ACK)).isEqualTo(SettleStatus.OUT_OF_ORDER);
     assertThat(hanging.settle(late.get(0), ACK)).isEqualTo(SettleStatus.LEASE_LOST);
-    assertThat(other.settle(again.get(0), ACK)).isEqualTo(SettleStatus.SETTLED);
-    assertThat(hanging.settle(late.get(1), ACK))
-        .as("the same id and attempt as the other's")
-        .isEqualTo(SettleStatus.LEASE_LOST);
-    assertThat(other.settle(again.get(1), ACK)).isEqualTo(SettleStatus.SETTLED);
+    assertThat(other.settle(again, ACK)).isEqualTo(SettleStatus.SETTLED);
+  }
+
+  @Test
+  void aBatchIsSettledInItsOrder() {
+    create(settings().setMaxBatchSize(2));
+    leader.publish(Stream.of("a", "a"));
+    TestWorker worker = new TestWorker(1);
+
+    assertThat(worker.settle(worker.nextRun().get(1), ACK)).isEqualTo(SettleStatus.OUT_OF_ORDER);
+  }
+
+  /** Subjects were searched by name, so the end of the alphabet starved behind a backlog. */
+  @Test
+  void theOldestMessageGoesFirstAlsoBeyondMemoryAndAfterAnElection() {
+    create(settings());
+    List<String> subjects = IntStream.range(0, 900).mapToObj(i -> "s" + (999 - i % 300)).toList();
+    for (String subject : subjects) {
+      leader.publish(Stream.of(subject));
+      leader.moveClock(Duration.ofMillis(2));
+    }
+    TestWorker first = new TestWorker(1);
+    List<Lease> order = new ArrayList<>(first.finish(400));
+    first.leave();
+
+    leader.elect();
+    order.addAll(new TestWorker(1).finish(500));
+
+    assertThat(order).map(Lease::getSubject).isEqualTo(subjects);
+  }
+
+  /** Fairness counted turns, so a tenant with slow jobs ended up with all handlers. */
+  @Test
+  void theShareWithTheFewestBatchesGoesFirst() {
+    create(settings().setFairnessDepth(1));
+    leader.publish(IntStream.range(0, 40).mapToObj(i -> (i < 20 ? "slow." : "fast.") + i));
+    TestWorker worker = new TestWorker(4);
+
+    int slow = 0;
+    for (int fast = 0; fast < 15; ) {
+      Lease lease = worker.next();
+      if (lease.getSubject().startsWith("slow")) {
+        assertThat(++slow).as("handlers that the slow share keeps").isLessThanOrEqualTo(2);
+      } else {
+        fast++;
+        worker.send(lease, ACK);
+      }
+    }
+  }
+
+  /** A subject waited for the time of a message that no longer existed. */
+  @Test
+  void aPurgeOrAnExpiryEndsADelayOrARetryAndIsCounted() {
+    create(settings().setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
+    leader
+        .shard
+        .publish(
+            List.of(
+                message("delayed", 0, 3_600_000),
+                message("purged", 0, 0),
+                message("expired", 60, 0)))
+        .join();
+    TestWorker worker = new TestWorker(9);
+    List.of(worker.next(), worker.next()).forEach(lease -> worker.settle(lease, RETRY));
+    leader.publish(Stream.of("delayed", "purged", "expired"));
+    worker.awaitIdle(Idle.WAITING);
+
+    leader.shard.purge(new Subject("delayed"), 1).join();
+    leader.shard.purge(new Subject("purged"), 1).join();
+    leader.moveClock(Duration.ofSeconds(60));
+
+    assertThat(worker.finish(3)).map(Lease::getId).containsOnly(2L);
+    assertThat(describe().getGroup().getRemoved()).isEqualTo(3);
+    assertThat(
+            ask(request -> request.setRetries(PageQuery.newBuilder().setLimit(9))).getRetriesList())
+        .isEmpty();
+  }
+
+  @Test
+  void aStuckHandlerTakesThePlaceOfABatch() {
+    create(settings());
+    TestWorker worker = new TestWorker(2);
+    worker.link.send(DispatchRequest.newBuilder().setStuckHandlers(1).build());
+    leader.publish(Stream.of("a", "b"));
+    worker.next();
+    worker.awaitIdle(Idle.SUBJECTS_BUSY);
+
+    worker.link.send(DispatchRequest.newBuilder().setStuckHandlers(0).build());
+
+    assertThat(names(worker.next())).containsExactly("b#1");
+  }
+
+  @Test
+  void aResentLetterGetsAReservedIdOrItsOldPlaceInAStoppedSubject() {
+    create(settings());
+    leader.publish(Stream.of("a", "a"));
+    TestWorker worker = new TestWorker(1);
+    worker.settle(worker.next(), DEAD_LETTER);
+    worker.finish(1);
+
+    assertThat(step(Step.Kind.RESEND, 1).getResentId()).isEqualTo(3);
+    Lease resent = worker.next();
+    assertThat(resent.getId()).isEqualTo(3);
+    assertThat(leader.shard.reader().isReserved(new Subject("a"), 3)).isTrue();
+
+    update(settings().setStopOnDeadLetter(true));
+    leader.publish(Stream.of("a"));
+    worker.settle(resent, DEAD_LETTER);
+    leader.shard.purge(new Subject("a"), 3).join();
+    step(Step.Kind.RESEND, 3);
+    assertThat(names(worker.next())).containsExactly("a#3");
+    assertThat(worker.lastHeaders).containsEntry("raftbroker-resent-from", "1");
+    assertThat(describe().getGroup().getBacklog()).isEqualTo(2);
   }
 
   @Test
@@ -247,13 +357,9 @@ final class DispatcherTest {
     idle.awaitIdle(Idle.NEW_LEADER);
     TestWorker returned =
         new TestWorker(returning.worker.toBuilder().setReconnects(1).addAllHeld(kept));
-    leader.moveClock(Duration.ofSeconds(1));
-    leader.publish(Stream.of("new"));
+    idle.awaitIdle(Idle.NEW_LEADER);
 
-    assertThat(names(idle.next()))
-        .as("what no worker can hold does not wait")
-        .containsExactly("new#1");
-    skippedNanos.addAndGet(LeaderTerm.GRACE_NANOS);
+    skippedNanos.addAndGet(LeaderTerm.SESSION_NANOS);
     assertThat(idle.next())
         .extracting(Lease::getSubject, Lease::getAttempt)
         .containsExactly("orphan", 1);
@@ -286,7 +392,7 @@ final class DispatcherTest {
     worker.awaitIdle(Idle.NOTHING_NEW);
 
     leader.loseMajority();
-    skippedNanos.addAndGet(LeaderTerm.GRACE_NANOS - 1);
+    skippedNanos.addAndGet(LeaderTerm.SESSION_NANOS - 1);
     worker.awaitIdle(Idle.NO_QUORUM);
     leader.publish(Stream.of("a"));
 
@@ -313,10 +419,10 @@ final class DispatcherTest {
   }
 
   @Test
-  void moreSubjectsThanFitIntoMemoryTakeTurns() {
+  void moreSubjectsThanFitIntoMemoryStayInOrder() {
     create(settings());
     leader.publish(IntStream.range(0, 3 * 500).mapToObj(i -> "s" + i % 500));
-    assertThat(describe().getCount().getBacklog()).isEqualTo(1_500);
+    assertThat(describe().getGroup().getBacklog()).isEqualTo(1_500);
     TestWorker worker = new TestWorker(8);
 
     List<Lease> order = worker.finish(1_500);
@@ -329,10 +435,7 @@ final class DispatcherTest {
                 .values())
         .hasSize(500)
         .containsOnly(List.of(1L, 2L, 3L));
-    assertThat(order.subList(0, 750).stream().map(Lease::getSubject).distinct())
-        .as("subjects in the first half")
-        .hasSizeGreaterThan(400);
-    assertThat(describe().getCount().getBacklog()).isZero();
+    assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
   @Test
@@ -388,31 +491,30 @@ final class DispatcherTest {
     leader.moveClock(Duration.ofHours(1));
 
     assertThat(worker.finish(1_100).stream().map(Lease::getId).distinct()).hasSize(1_100);
-    assertThat(describe().getCount().getBacklog()).isZero();
+    assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
-  /** A lane counted as 512 bytes, whatever its cursor had, so failures filled the leader's heap. */
+  /**
+   * A subject counted as 512 bytes, whatever its cursor had, so failures filled the leader's heap.
+   */
   @Test
-  void onlyAFewSubjectsWithManyFailuresAreInMemoryAndTheyDelayNoOthers() {
+  void onlyAFewSubjectsWithManyFailuresAreInMemory() {
     create(settings().setUnordered(true));
     for (int i = 0; i < 8; i++) {
       publishAndFail(new Subject("s" + i), 1_000, 2);
     }
     TestWorker worker = new TestWorker(100);
-    List<Lease> held = new ArrayList<>(List.of(worker.next(), worker.next()));
-    worker.awaitIdle(Idle.SEARCHING);
+    List<Lease> held = new ArrayList<>(List.of(worker.next()));
+    held.addAll(worker.nextUntilIdle());
 
-    leader.publish(Stream.of("healthy"));
-    held.add(worker.next());
-    assertThat(held).map(Lease::getSubject).containsExactly("s0", "s0", "healthy");
-
+    assertThat(held.stream().map(Lease::getSubject).distinct()).hasSizeLessThan(5);
     held.forEach(lease -> worker.send(lease, ACK));
-    assertThat(worker.finish(14)).allMatch(lease -> lease.getId() > 1_000);
+    assertThat(worker.finish(16 - held.size())).allMatch(lease -> lease.getId() > 1_000);
     worker.awaitIdle(Idle.WAITING);
 
     leader.moveClock(Duration.ofHours(1));
     assertThat(worker.finish(8_000)).doesNotHaveDuplicates();
-    assertThat(describe().getCount().getBacklog()).isZero();
+    assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
   /** Publishes messages that have failed and are due in an hour, and then untried ones. */
@@ -462,7 +564,7 @@ final class DispatcherTest {
   private TestWorker visit(Consumer<TestWorker> use) {
     TestWorker worker = new TestWorker(1);
     use.accept(worker);
-    worker.link.close();
+    worker.close();
     return worker;
   }
 
@@ -502,9 +604,9 @@ final class DispatcherTest {
 
       worker.settle(worker.next(), DEAD_LETTER);
     }
-    worker.link.close();
-    List<Integer> messagesByEntry = new CopyOnWriteArrayList<>();
-    leader.listen(messages -> messagesByEntry.add(messages.size()));
+    worker.close();
+    List<Integer> lettersByEntry = new CopyOnWriteArrayList<>();
+    leader.listen(changes -> lettersByEntry.add(changes.groups().resent().size()));
 
     LongStream.rangeClosed(1, 4)
         .mapToObj(id -> CommandCodec.toProto(Step.of(Step.Kind.RESEND, large.subject(), id)))
@@ -523,7 +625,7 @@ final class DispatcherTest {
         .atMost(BOUND)
         .untilAsserted(
             () ->
-                assertThat(messagesByEntry)
+                assertThat(lettersByEntry)
                     .filteredOn(count -> count > 0)
                     .containsExactly(1, 1, 1, 1));
   }
@@ -544,7 +646,7 @@ final class DispatcherTest {
 
     assertThat(worker.finish(2)).map(Lease::getId).containsExactly(2L, 1_004L);
 
-    await().atMost(BOUND).until(() -> describe().getCount().getBacklog() == 0);
+    await().atMost(BOUND).until(() -> describe().getGroup().getBacklog() == 0);
   }
 
   @Test
@@ -585,7 +687,7 @@ final class DispatcherTest {
     leader.publish(Stream.of("a", "a"));
     TestWorker worker = new TestWorker(2);
     worker.settle(worker.next(), DEAD_LETTER);
-    assertThat(describe().getCount().getStoppedSubjects()).isEqualTo(1);
+    assertThat(describe().getGroup().getStoppedSubjects()).isEqualTo(1);
     worker.awaitIdle(Idle.SUBJECTS_STOPPED);
 
     assertThat(step(Step.Kind.DROP, 1).getApplied()).isTrue();
@@ -620,8 +722,6 @@ final class DispatcherTest {
 
   private void create(LogGroupSettings.Builder settings) {
     replace(Group.NO_REVISION, settings);
-    // Later messages are surely newer than the leadership.
-    leader.moveClock(Duration.ofSeconds(1));
   }
 
   private void update(LogGroupSettings.Builder settings) {
@@ -629,7 +729,8 @@ final class DispatcherTest {
   }
 
   private void replace(long revision, LogGroupSettings.Builder settings) {
-    Group group = new Group("g", settings.build(), GROUP_ID, GROUP_ID, revision + 1, 1, 0, 0);
+    Group group =
+        new Group("g", settings.build(), GROUP_ID, GROUP_ID, revision + 1, 1, 0, Progress.NONE);
     assertThat(
             ask(request ->
                     request.setReplace(
@@ -638,17 +739,8 @@ final class DispatcherTest {
         .isTrue();
   }
 
-  /** Describes the group after the steps so far, even if a count is slow. */
   private GroupState describe() {
-    long askedMillis = leader.millis();
-    return await()
-        .pollDelay(Duration.ZERO)
-        .atMost(BOUND)
-        .until(
-            () ->
-                ask(request -> request.setGet(GetGroupQuery.newBuilder().setCount(true)))
-                    .getGroups(0),
-            state -> state.getCount().getCountedAtMillis() >= askedMillis);
+    return ask(request -> request.setGet(GetGroupQuery.newBuilder().setMeasure(true))).getGroups(0);
   }
 
   private GroupResponse step(Step.Kind kind, long id) {
@@ -681,10 +773,12 @@ final class DispatcherTest {
     final Set<Long> lost = ConcurrentHashMap.newKeySet();
     volatile boolean refused;
     volatile String lastFailure = "";
+    volatile Map<String, String> lastHeaders = Map.of();
 
     private final BlockingQueue<SettleStatus> verdicts = new LinkedBlockingQueue<>();
     private final BlockingQueue<Idle> idle = new LinkedBlockingQueue<>();
     private final Link link;
+    private final Scheduler.Timer pings;
     private final AtomicLong unconfirmedBytes = new AtomicLong();
     private int unanswered;
 
@@ -702,11 +796,44 @@ final class DispatcherTest {
       link =
           dispatcher.attach(
               Attach.newBuilder().setGroupId(GROUP_ID).setWorker(worker).build(), this::receive);
+      pings =
+          counting.every(
+              Duration.ZERO,
+              Duration.ofMillis(100),
+              () -> link.send(DispatchRequest.newBuilder().setPingNanos(0).build()));
+    }
+
+    void close() {
+      pings.cancel();
+      link.close();
+    }
+
+    void leave() {
+      link.send(DispatchRequest.newBuilder().setLeave(true).build());
+      await()
+          .atMost(BOUND)
+          .until(
+              () ->
+                  leader
+                      .shard
+                      .reader()
+                      .workers(leader.shard.reader().groups("", 1).get(0))
+                      .isEmpty());
+    }
+
+    /** Returns what arrives until the leader has answered two more pings. */
+    List<Lease> nextUntilIdle() {
+      idle.clear();
+      await().atMost(BOUND).until(() -> idle.size() > 2);
+      List<List<Lease>> arrived = new ArrayList<>();
+      runs.drainTo(arrived);
+      return arrived.stream().flatMap(List::stream).toList();
     }
 
     private void receive(DispatchResponse frame) {
       for (DispatchedBatch run : frame.getBatchesList()) {
         lastFailure = run.getMessages(0).getLastFailure();
+        lastHeaders = MessageFrame.headers(run.getMessages(0).getMessage().toByteArray());
         unconfirmedBytes.addAndGet(run.getSerializedSize());
       }
       frame

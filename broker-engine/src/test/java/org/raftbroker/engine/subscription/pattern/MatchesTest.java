@@ -41,7 +41,7 @@ final class MatchesTest {
   MatchesTest(@TempDir Path directory) {
     leader = new LeaderOfOne(directory, JOURNAL_BYTES);
     matches = new Matches(List.of(leader.shard), leader.timer);
-    leader.listen(messages -> matches.onApplied(0, messages));
+    leader.listen(changes -> matches.onApplied(0, changes.messages()));
   }
 
   @AfterEach
@@ -70,7 +70,8 @@ final class MatchesTest {
   @Test
   void anArrivalIgnoresOtherSubjectsAndSkipsTheirEntries() {
     JournalWaiters waiters = new JournalWaiters();
-    leader.listen(messages -> waiters.applied(messages, leader.shard.reader()::journalEnd));
+    leader.listen(
+        changes -> waiters.applied(changes.messages(), leader.shard.reader()::journalEnd));
     JournalWaiters.Waiter waiter = waiters.await(SubjectPattern.of("orders.>"));
     fillJournal();
     assertThat(waiter.position()).isNotDone();
