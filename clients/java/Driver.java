@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -19,7 +20,10 @@ import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.ClientEvent;
 import org.raftbroker.client.Delivery;
+import org.raftbroker.client.Groups;
 import org.raftbroker.client.Publisher;
+import org.raftbroker.client.ReceivedMessage;
+import org.raftbroker.client.Retention;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
 import org.raftbroker.client.SubscriptionOptions;
@@ -29,6 +33,8 @@ import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 
@@ -36,6 +42,8 @@ import org.raftbroker.proto.admin.SubjectSettings;
 final class Driver {
   private final ThreadLocal<Map<String, String>> trace = ThreadLocal.withInitial(Map::of);
   private final AtomicBoolean released = new AtomicBoolean();
+  private final Semaphore freed = new Semaphore(0);
+  private List<ReceivedMessage> received;
   private BrokerClient client;
   private Thread subscriber;
 
@@ -57,10 +65,11 @@ final class Driver {
       case "close" -> client.close();
       case "trace" -> trace.set(Map.of("traceparent", words[1]));
       case "subscribe" -> {
-        subscriber = new Thread(() -> receive(words[1], Long.parseLong(words[2])));
+        subscriber = new Thread(() -> subscribe(words[1], Long.parseLong(words[2])));
         subscriber.start();
       }
-      case "consume" -> consume(words[1], Integer.parseInt(words[2]), Long.parseLong(words[3]));
+      case "consume" ->
+          consume(words[1], Integer.parseInt(words[2]), millis(words[3]), millis(words[4]));
       case "ungroup" -> client.groups().delete(words[1]).join();
       case "unsubscribe" -> {
         subscriber.interrupt();
@@ -109,6 +118,11 @@ final class Driver {
               .join()
               .getName();
       case "backlog" -> client.groups().describe(subject).join().getBacklog();
+      case "receive" -> receive(subject, Integer.parseInt(words[2]), millis(words[3]));
+      case "settle" -> settle(received.get(Integer.parseInt(words[1])), words[2]);
+      case "inspect" -> inspect(subject, words[2]);
+      case "repair" -> repair(subject, words[2]);
+      case "retain" -> retain(subject);
       default -> throw new UnsupportedOperationException(words[0]);
     };
   }
@@ -191,7 +205,63 @@ final class Driver {
     }
   }
 
-  private void consume(String group, int concurrency, long drainMillis)
+  private String receive(String group, int max, Duration wait) throws InterruptedException {
+    received = client.receive(group, max, wait);
+    return join(
+        ",", received.stream().map(m -> text(m.message()) + " " + m.attempt() + m.lastFailure()));
+  }
+
+  private static String settle(ReceivedMessage message, String action) {
+    (switch (action) {
+          case "ack" -> message.ack();
+          case "retry" -> message.retry(Duration.ofMillis(1), "later");
+          case "release" -> message.release(Duration.ZERO);
+          case "extend" -> message.extend(Duration.ofMinutes(1));
+          default -> message.deadLetter("hopeless");
+        })
+        .join();
+    return "ok";
+  }
+
+  private String inspect(String group, String subject) {
+    Groups groups = client.groups();
+    return String.join(
+        " ",
+        "" + groups.list().anyMatch(found -> found.getName().equals(group)),
+        "" + groups.workers(group).join().stream().mapToLong(found -> found.getInFlight()).sum(),
+        join(",", groups.retries(group).map(found -> found.getLastFailure())),
+        join(",", groups.positions(subject).join().stream().map(found -> found.getNextId())));
+  }
+
+  private String repair(String group, String subject) {
+    Groups groups = client.groups();
+    var attempts = GroupSettings.newBuilder().setMaxAttempts(7).build();
+    var now = GroupStart.newBuilder().setNow(true).build();
+    List<Object> results = new ArrayList<>();
+    results.add(groups.pause(group).join().getSettings().getPaused());
+    results.add(groups.update(group, attempts).join().getSettings().getMaxAttempts());
+    results.add(join(",", groups.deadLetters(group).map(found -> found.getId())));
+    results.add(groups.readDeadLetter(group, subject, 1).join().getBody().toStringUtf8());
+    results.add(groups.resendDeadLetter(group, subject, 1).join());
+    groups.dropDeadLetter(group, subject, 2).join();
+    groups.seek(group, now).join();
+    groups.seek(group, subject, 2).join();
+    results.add(groups.resume(group).join().getSettings().getPaused());
+    return join(" ", results.stream());
+  }
+
+  private String retain(String pattern) {
+    Retention retention = client.retention();
+    var policy = RetentionPolicy.newBuilder().setSubjects(pattern).setLimits(keeping("1")).build();
+    long removed = retention.dryRun(policy).join().getRemovedMessages();
+    int before = retention.list().join().size();
+    retention.set(policy).join();
+    int added = retention.list().join().size() - before;
+    retention.delete(pattern).join();
+    return removed + " " + added + " " + (retention.list().join().size() - before);
+  }
+
+  private void consume(String group, int concurrency, Duration drain, Duration handler)
       throws InterruptedException {
     WorkerListener listener =
         new WorkerListener() {
@@ -203,7 +273,7 @@ final class Driver {
     var options = WorkerOptions.of(group).withConcurrency(concurrency).listenedToBy(listener);
     client
         .consume(
-            options.withDrainTimeout(Duration.ofMillis(drainMillis)),
+            options.withDrainTimeout(drain).withHandlerTimeout(handler),
             delivery -> handle(group, delivery))
         .await();
   }
@@ -217,7 +287,12 @@ final class Driver {
         delivery.attempt(),
         delivery.lastFailure());
     switch (message.getBody().toStringUtf8()) {
-      case "fail" -> throw new IllegalStateException("boom");
+      case "fail" -> {
+        if (delivery.attempt() == 2) {
+          throw new StackOverflowError("boom");
+        }
+        throw new IllegalStateException("boom");
+      }
       case "choose" -> {
         if (delivery.attempt() > 1) {
           delivery.deadLetter("hopeless");
@@ -227,24 +302,30 @@ final class Driver {
           delivery.release(Duration.ZERO);
         }
       }
-      case "hold" -> {
-        delivery.extend(Duration.ofMinutes(1));
-        first(group, StartAt.earliest());
-      }
+      case "hold" -> first(group, StartAt.earliest());
       case "close" -> {
         new Thread(client::close).start();
         first(group, StartAt.earliest());
       }
       case "hang" -> {
-        while (delivery.attempt() == 1 && !delivery.isLost()) {
-          Thread.sleep(10); // polls, because a delivery does not signal its loss
+        if (delivery.attempt() == 1) {
+          Thread.sleep(Long.MAX_VALUE);
         }
       }
+      case "stuck" -> {
+        try {
+          Thread.sleep(Long.MAX_VALUE);
+        } catch (InterruptedException e) {
+          say("stopped", delivery.isLost());
+        }
+        freed.acquireUninterruptibly();
+      }
+      case "free" -> freed.release();
       default -> {}
     }
   }
 
-  private void receive(String subject, long from) {
+  private void subscribe(String subject, long from) {
     StartAt start = from == 0 ? StartAt.newMessages() : StartAt.id(from);
     try (Subscription frames =
         client.subscribe(SubscriptionOptions.of(subject).startingAt(start).withProgress())) {
@@ -264,6 +345,10 @@ final class Driver {
 
   private static void observe(ClientEvent e) {
     say("event", e.method(), e.node(), e.count(), !e.duration().isZero(), e.failure() == null);
+  }
+
+  private static Duration millis(String text) {
+    return Duration.ofMillis(Long.parseLong(text));
   }
 
   private static SubjectSettings keeping(String messages) {

@@ -1,5 +1,6 @@
 package org.raftbroker.client;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -7,9 +8,13 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.Batch;
+import org.raftbroker.proto.ConsumeRequest;
+import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.LeasedMessage;
 import org.raftbroker.proto.SettleResult;
@@ -18,15 +23,41 @@ import org.raftbroker.proto.Settlement.Action;
 
 /**
  * The batches of a worker, from their arrival to the result of their last settlement. Decides which
- * message may start and which settlements must be sent. Not thread-safe.
+ * message may start, which handler must stop, and what must be sent. Times are nanoseconds of a
+ * monotonic clock. Not thread-safe.
  */
 final class Batches {
+  /** Fits the largest request of a node, even with the longest subjects and reasons. */
+  private static final int MAX_FRAME_SETTLEMENTS = 1000;
+
+  private static final long LONGEST_TICK = TimeUnit.MILLISECONDS.toNanos(250);
+
+  /** The worker tries other nodes this long before its deadline, each for {@link #MOVE_ATTEMPT}. */
+  private static final long MOVE_BEFORE = TimeUnit.SECONDS.toNanos(3);
+
+  private static final long MOVE_ATTEMPT = TimeUnit.SECONDS.toNanos(2);
+
+  private final int concurrency;
+  private final Duration handlerTimeout;
+  private final Warnings warnings;
   private final Map<Long, Held> byToken = new LinkedHashMap<>();
 
-  // The batches that have messages left, and none in progress.
+  // The batches whose next message only needs a handler.
   private final Deque<Held> waiting = new ArrayDeque<>();
-  private final List<Unanswered> unsent = new ArrayList<>();
+  private final Deque<Unanswered> unsent = new ArrayDeque<>();
+  private int running;
+  private int stuck;
   private boolean draining;
+  private long tickNanos = LONGEST_TICK;
+
+  // After this time, another worker may get the batches.
+  private OptionalLong deadline = OptionalLong.empty();
+
+  // Of the current stream.
+  private long openedAt;
+  private boolean connected;
+  private int sentStuck;
+  private boolean sentDrain;
 
   /** A settlement that has no result yet. */
   static final class Unanswered {
@@ -36,57 +67,248 @@ final class Batches {
     private Unanswered(Settlement settlement) {
       this.settlement = settlement;
     }
+  }
 
-    private Settlement send() {
-      sends++;
-      return settlement;
+  /** One call of the handler. It is stuck if it continues after its message was settled. */
+  static final class Run {
+    final LeasedMessage message;
+    private final Held batch;
+    private final long startedAt;
+    private final Runnable signal;
+    private volatile boolean stopped;
+
+    private Run(Held batch, long startedAt, Runnable signal) {
+      this.message = batch.left.remove();
+      this.batch = batch;
+      this.startedAt = startedAt;
+      this.signal = signal;
+    }
+
+    /** Returns whether the handler was asked to stop. Any thread may call this. */
+    boolean isStopped() {
+      return stopped;
+    }
+
+    private void stop() {
+      if (!stopped) {
+        stopped = true;
+        signal.run();
+      }
     }
   }
 
   private static final class Held {
     final Deque<LeasedMessage> left;
     final Deque<Unanswered> unanswered = new ArrayDeque<>(1);
-    @Nullable Lease inProgress;
-    // Of the message in progress. It has no result, so each new stream repeats it.
-    @Nullable Settlement extension;
+    final long leaseNanos;
+    long renewedAt;
+    @Nullable Run run;
     boolean lost;
 
-    Held(Batch batch) {
+    Held(Batch batch, long now) {
       left = new ArrayDeque<>(batch.getMessagesList());
+      leaseNanos = TimeUnit.MILLISECONDS.toNanos(batch.getLeaseMillis());
+      renewedAt = now;
+    }
+
+    /** Returns the lease of the message that is in progress, or next. */
+    @Nullable Lease current() {
+      LeasedMessage message = run != null ? run.message : left.peek();
+      return lost || message == null ? null : message.getLease();
+    }
+
+    /**
+     * Repeated settlements do not count: on a slow link, their results may wait behind a large
+     * message on every new stream.
+     */
+    boolean isAtRisk() {
+      return current() != null || (!lost && unanswered.stream().anyMatch(next -> next.sends <= 1));
     }
   }
 
-  void add(Batch arrived) {
-    Held batch = new Held(arrived);
-    byToken.put(arrived.getMessages(0).getLease().getToken(), batch);
-    if (draining) {
-      release(batch);
-    } else {
-      waiting.add(batch);
-    }
+  Batches(int concurrency, Duration handlerTimeout, Warnings warnings) {
+    this.concurrency = concurrency;
+    this.handlerTimeout = handlerTimeout;
+    this.warnings = warnings;
   }
 
-  /** Starts no further message of a batch. One more settlement frees its slot at the node. */
-  void lose(long token) {
-    Held batch = byToken.get(token);
-    if (batch != null) {
-      batch.lost = true;
-      if (waiting.remove(batch)) {
-        release(batch);
+  /** Takes a frame, except for its results. */
+  void receive(ConsumeResponse frame, long now) {
+    connected = true;
+    if (frame.getHeldMillis() > 0) {
+      deadline = OptionalLong.of(now + TimeUnit.MILLISECONDS.toNanos(frame.getHeldMillis()));
+    }
+    frame.getBatchesList().forEach(batch -> add(batch, now));
+    for (long token : frame.getLostList()) {
+      Held batch = byToken.get(token);
+      if (batch != null) {
+        lose(batch, now);
       }
-      batch.left.clear();
     }
   }
 
-  /** Releases all messages that have not started, now and later, before their leases expire. */
+  private void add(Batch arrived, long now) {
+    Held batch = new Held(arrived, now);
+    Lease first = arrived.getMessages(0).getLease();
+    byToken.put(first.getToken(), batch);
+    // A renewal is then sent between a third and half of the lease.
+    tickNanos = Math.min(tickNanos, batch.leaseNanos / 6);
+    if (arrived.getAlone() && !draining) {
+      settle(batch, Settlements.of(first, Action.START));
+    } else {
+      queue(batch, waiting::addLast);
+    }
+  }
+
+  /** One more settlement frees the batch's slot at the node. */
+  private void lose(Held batch, long now) {
+    Lease current = batch.current();
+    batch.lost = true;
+    if (current == null) {
+      return;
+    }
+    warnings.add(Warnings.LOST, current, now);
+    if (batch.run != null) {
+      abandon(batch.run, Settlements.of(current, Action.RELEASE));
+    } else if (waiting.remove(batch)) { // otherwise, it waits for the result of START
+      release(batch);
+    }
+  }
+
+  /** Returns the handler's or worker's settlement that a result answers, if any. */
+  @Nullable Unanswered answer(SettleResult result, long now) {
+    Held batch = byToken.get(result.getToken());
+    Unanswered sent = batch == null ? null : remove(batch.unanswered, result.getId());
+    if (batch == null || sent == null) {
+      return null;
+    }
+    Action action = sent.settlement.getAction();
+    if (action == Action.START) {
+      if (result.hasError()) {
+        lose(batch, now);
+      }
+      queue(batch, waiting::addLast);
+      return null;
+    }
+    // A repeated settlement is also refused if its first copy took effect.
+    if (result.hasError() && sent.sends == 1 && action != Action.RELEASE) {
+      warnings.add(Warnings.LOST, sent.settlement.getLease(), now);
+    }
+    if (batch.unanswered.isEmpty() && batch.run == null && batch.left.isEmpty()) {
+      byToken.remove(result.getToken());
+    }
+    return sent;
+  }
+
+  private static @Nullable Unanswered remove(Deque<Unanswered> unanswered, long id) {
+    for (Iterator<Unanswered> all = unanswered.iterator(); all.hasNext(); ) {
+      Unanswered next = all.next();
+      if (next.settlement.getLease().getId() == id) {
+        all.remove();
+        return next;
+      }
+    }
+    return null;
+  }
+
+  boolean canStart(long now) {
+    return connected && !waiting.isEmpty() && running + stuck < concurrency && !isOverdue(now);
+  }
+
+  /** Starts the next message. Requires {@link #canStart}; {@code signal} stops its handler. */
+  Run start(long now, Runnable signal) {
+    Held batch = waiting.remove();
+    Run run = new Run(batch, now, signal);
+    batch.run = run;
+    running++;
+    return run;
+  }
+
+  /** Takes the outcome of a handler. That of a stuck handler is discarded. */
+  void finish(Run run, Settlement outcome, long now) {
+    Held batch = run.batch;
+    if (batch.run != run) {
+      stuck--;
+      return;
+    }
+    batch.run = null;
+    batch.renewedAt = now;
+    running--;
+    // The deadline has stopped it, and a failure of the broker must not cost an attempt.
+    boolean excused =
+        run.stopped
+            && (outcome.getAction() == Action.RETRY || outcome.getAction() == Action.DEAD_LETTER);
+    settle(batch, excused ? Settlements.of(outcome.getLease(), Action.RELEASE) : outcome);
+    if (!batch.left.isEmpty()) {
+      queue(batch, waiting::addFirst);
+    }
+  }
+
+  /** Returns how often {@link #tick} must be called. It only ever falls. */
+  long tickNanos() {
+    return tickNanos;
+  }
+
+  /** Renews leases, and stops the handlers whose time is over. */
+  void tick(long now) {
+    for (Held batch : byToken.values()) {
+      Lease current = batch.current();
+      Run run = batch.run;
+      if (current == null) {
+        continue;
+      }
+      if (run != null && Duration.ofNanos(now - run.startedAt).compareTo(handlerTimeout) >= 0) {
+        warnings.add(Warnings.TIMED_OUT, current, now);
+        String reason = "the handler reached its timeout of " + handlerTimeout.toMillis() + " ms";
+        abandon(run, Settlements.of(current, Action.RETRY, Duration.ZERO, reason));
+      } else if (run != null && !run.stopped && isOverdue(now)) {
+        warnings.add(Warnings.CUT_OFF, current, now);
+        run.stop();
+      } else if (connected && now - batch.renewedAt >= batch.leaseNanos / 3) {
+        renew(batch, current, now);
+      }
+    }
+    // They were on their way before the node knew of the stuck handlers.
+    if (stuck > 0 && running + stuck >= concurrency) {
+      releaseWaiting();
+    }
+  }
+
+  /** Returns whether the worker has messages to lose, and can still keep them. */
+  boolean isUrgent(long now) {
+    return deadline.isPresent()
+        && !isOverdue(now)
+        && byToken.values().stream().anyMatch(Held::isAtRisk);
+  }
+
+  /** Returns whether the worker must try another node, because this one gives it no more time. */
+  boolean mustMove(long now) {
+    return isOverdue(now + MOVE_BEFORE) && now - openedAt >= MOVE_ATTEMPT && isUrgent(now);
+  }
+
+  private boolean isOverdue(long now) {
+    return deadline.isPresent() && now - deadline.getAsLong() >= 0;
+  }
+
+  /** Releases all messages that have not started, now and later. */
   void drain() {
     draining = true;
-    waiting.forEach(this::release);
-    waiting.clear();
+    releaseWaiting();
   }
 
-  boolean hasWaiting() {
-    return !waiting.isEmpty();
+  /** Stops all handlers, because the worker ends. */
+  void stop() {
+    disconnect();
+    for (Held batch : byToken.values()) {
+      if (batch.run != null) {
+        batch.run.stop();
+      }
+    }
+  }
+
+  /** Returns whether no handler runs, except stuck ones. */
+  boolean isIdle() {
+    return running == 0;
   }
 
   /** Returns whether every message has a result, or was dropped. */
@@ -94,108 +316,94 @@ final class Batches {
     return byToken.isEmpty();
   }
 
-  boolean holds(Lease lease) {
-    Held batch = byToken.get(lease.getToken());
-    return batch != null && !batch.lost;
-  }
-
-  /** Starts the next message. Requires {@link #hasWaiting}. */
-  LeasedMessage start() {
-    Held batch = waiting.remove();
-    LeasedMessage message = batch.left.remove();
-    batch.inProgress = message.getLease();
-    return message;
-  }
-
-  /** Extends a lease, unless its message is no longer in progress. */
-  void extend(Settlement extension) {
-    Held batch = byToken.get(extension.getLease().getToken());
-    if (batch != null && !batch.lost && extension.getLease().equals(batch.inProgress)) {
-      batch.extension = extension;
-      unsent.add(new Unanswered(extension));
-    }
-  }
-
-  /** Settles a message that has started. */
-  void finish(Settlement settlement) {
-    Held batch = Objects.requireNonNull(byToken.get(settlement.getLease().getToken()));
-    batch.inProgress = null;
-    batch.extension = null;
-    settle(batch, settlement);
-    if (batch.left.isEmpty()) {
-      return;
-    }
-    if (draining) {
-      release(batch);
-    } else {
-      waiting.addFirst(batch);
-    }
-  }
-
-  /** Returns the settlement that a result answers; null if it already has a result. */
-  @Nullable Unanswered answer(SettleResult result) {
-    Held batch = byToken.get(result.getToken());
-    if (batch == null) {
-      return null;
-    }
-    for (Iterator<Unanswered> all = batch.unanswered.iterator(); all.hasNext(); ) {
-      Unanswered next = all.next();
-      if (next.settlement.getLease().getId() == result.getId()) {
-        all.remove();
-        if (batch.unanswered.isEmpty() && batch.inProgress == null && batch.left.isEmpty()) {
-          byToken.remove(result.getToken());
-        }
-        return next;
-      }
-    }
-    return null;
-  }
-
   boolean hasUnsent() {
-    return !unsent.isEmpty();
+    return !unsent.isEmpty() || stuck != sentStuck || draining != sentDrain;
   }
 
-  /** Returns the settlements that the current stream has not received yet, and counts them. */
-  List<Settlement> takeUnsent() {
-    List<Settlement> taken = new ArrayList<>(unsent.size());
-    unsent.forEach(next -> taken.add(next.send()));
+  /** Returns a frame with what the current stream has not received yet. */
+  ConsumeRequest.Builder nextFrame() {
+    ConsumeRequest.Builder frame = ConsumeRequest.newBuilder().setDrain(draining);
+    if (stuck != sentStuck) {
+      frame.setStuckHandlers(stuck);
+    }
+    sentStuck = stuck;
+    sentDrain = draining;
+    while (!unsent.isEmpty() && frame.getSettlementsCount() < MAX_FRAME_SETTLEMENTS) {
+      Unanswered next = unsent.remove();
+      next.sends++;
+      frame.addSettlements(next.settlement);
+    }
+    return frame;
+  }
+
+  /** Starts no message until the next frame. */
+  void disconnect() {
+    connected = false;
+  }
+
+  /** Returns the leases that a new stream must state, and makes all that is unanswered unsent. */
+  List<Lease> resume(long now) {
+    openedAt = now;
+    sentStuck = 0;
+    sentDrain = false;
     unsent.clear();
-    return taken;
-  }
-
-  /**
-   * Returns the leases that a new stream must state, and makes all unanswered settlements unsent.
-   */
-  List<Lease> resume() {
     List<Lease> held = new ArrayList<>();
-    unsent.clear();
     for (Held batch : byToken.values()) {
       unsent.addAll(batch.unanswered);
       if (batch.lost) {
         continue;
       }
-      batch.unanswered.forEach(next -> held.add(next.settlement.getLease()));
-      if (batch.inProgress != null) {
-        held.add(batch.inProgress);
+      batch.unanswered.stream()
+          .filter(next -> next.settlement.getAction() != Action.START)
+          .forEach(next -> held.add(next.settlement.getLease()));
+      if (batch.run != null) {
+        held.add(batch.run.message.getLease());
       }
       batch.left.forEach(next -> held.add(next.getLease()));
-      if (batch.extension != null) {
-        unsent.add(new Unanswered(batch.extension));
+      Lease current = batch.current();
+      if (current != null) {
+        renew(batch, current, now); // the last renewal may not have arrived
       }
     }
     return held;
   }
 
+  private void renew(Held batch, Lease current, long now) {
+    batch.renewedAt = now;
+    unsent.add(new Unanswered(Settlements.of(current, Action.EXTEND)));
+  }
+
+  /** Settles a message without waiting for its handler. */
+  private void abandon(Run run, Settlement settlement) {
+    run.batch.run = null;
+    running--;
+    stuck++;
+    settle(run.batch, settlement);
+    run.stop();
+  }
+
+  private void queue(Held batch, Consumer<Held> toWaiting) {
+    if (draining || batch.lost) {
+      release(batch);
+    } else {
+      toWaiting.accept(batch);
+    }
+  }
+
+  private void releaseWaiting() {
+    waiting.forEach(this::release);
+    waiting.clear();
+  }
+
   private void release(Held batch) {
-    Lease next = batch.left.element().getLease();
-    settle(batch, Settlement.newBuilder().setLease(next).setAction(Action.RELEASE).build());
+    settle(batch, Settlements.of(batch.left.element().getLease(), Action.RELEASE));
   }
 
   private void settle(Held batch, Settlement settlement) {
     Unanswered unanswered = new Unanswered(settlement);
     batch.unanswered.add(unanswered);
     unsent.add(unanswered);
-    if (settlement.getAction() != Action.ACK) {
+    if (settlement.getAction() != Action.ACK && settlement.getAction() != Action.START) {
       batch.left.clear();
     }
   }

@@ -208,6 +208,24 @@ public final class BrokerClient implements AutoCloseable {
     return worker;
   }
 
+  /**
+   * Receives messages of a group, which the caller settles later. Returns soon after the first
+   * message has arrived. Unlike a worker, it does not renew their leases.
+   *
+   * @param max most messages: 1 to 10,000. An ordered group gives one message of each subject
+   * @param wait how long to wait for the first message; at least 250 ms are used
+   * @return an empty list if no message arrived in time
+   */
+  public List<ReceivedMessage> receive(String group, int max, Duration wait)
+      throws InterruptedException {
+    return new Receive(nodes, times, group, max, wait)
+        .run().stream().map(leased -> new ReceivedMessage(this, group, leased)).toList();
+  }
+
+  String currentNode() {
+    return nodes.current();
+  }
+
   /** Broadcasts a message with this body; see {@link #broadcast(PublishRequest)}. */
   public CompletableFuture<BroadcastResponse> broadcast(String subject, ByteString body) {
     return broadcast(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
@@ -242,6 +260,11 @@ public final class BrokerClient implements AutoCloseable {
   /** Returns the administration of groups and their dead letters. */
   public Groups groups() {
     return new Groups(this);
+  }
+
+  /** Returns the administration of retention policies. */
+  public Retention retention() {
+    return new Retention(this);
   }
 
   /** Calls any unary method, such as one of the administration, at the first node that accepts. */

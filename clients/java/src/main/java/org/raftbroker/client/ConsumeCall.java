@@ -6,12 +6,10 @@ import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
-import java.util.List;
 import java.util.function.BiConsumer;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
-import org.raftbroker.proto.Settlement;
 
 /**
  * One Consume call at one node; a {@link Worker} uses one after the other, under its lock. It reads
@@ -24,13 +22,9 @@ final class ConsumeCall {
    */
   private static final Duration LONGEST_SILENCE = Duration.ofSeconds(25);
 
-  /** Fits the largest request of a node, even with the longest subjects and reasons. */
-  private static final int MAX_FRAME_SETTLEMENTS = 1000;
-
   private final String node;
   private final ClientCall<ConsumeRequest, ConsumeResponse> call;
   private long deadlineNanos;
-  private boolean answered;
   private boolean left;
 
   /** Prepares a call whose first frame must arrive within {@code timeout}. */
@@ -69,28 +63,15 @@ final class ConsumeCall {
 
   /** Records that a frame has arrived. The next one may take at least the client's timeout. */
   void heard(Duration timeout) {
-    answered = true;
     deadlineNanos = System.nanoTime() + Math.max(LONGEST_SILENCE.toNanos(), timeout.toNanos());
-  }
-
-  boolean hasAnswered() {
-    return answered;
   }
 
   boolean isSilent() {
     return System.nanoTime() - deadlineNanos >= 0;
   }
 
-  void send(List<Settlement> settlements) {
-    for (int from = 0; from < settlements.size(); from += MAX_FRAME_SETTLEMENTS) {
-      int to = Math.min(settlements.size(), from + MAX_FRAME_SETTLEMENTS);
-      call.sendMessage(
-          ConsumeRequest.newBuilder().addAllSettlements(settlements.subList(from, to)).build());
-    }
-  }
-
-  void drain() {
-    call.sendMessage(ConsumeRequest.newBuilder().setDrain(true).build());
+  void send(ConsumeRequest frame) {
+    call.sendMessage(frame);
   }
 
   /** Sends nothing more. The node releases what the worker holds, answers and ends the call. */

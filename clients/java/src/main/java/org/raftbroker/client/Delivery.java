@@ -1,6 +1,7 @@
 package org.raftbroker.client;
 
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.LeasedMessage;
@@ -14,18 +15,13 @@ import org.raftbroker.proto.Settlement.Action;
  * throws. A duration below zero counts as zero, and one above 366 days as 366 days. Thread-safe.
  */
 public final class Delivery {
-  private static final Duration LONGEST = Duration.ofDays(366);
-
-  /** Nodes keep no more, and a longer reason could exceed the size of a frame. */
-  private static final int MAX_REASON_CHARS = 256;
-
   private final LeasedMessage leased;
-  private final Worker worker;
+  private final BooleanSupplier lost;
   private volatile @Nullable Settlement chosen;
 
-  Delivery(LeasedMessage leased, Worker worker) {
+  Delivery(LeasedMessage leased, BooleanSupplier lost) {
     this.leased = leased;
-    this.worker = worker;
+    this.lost = lost;
   }
 
   /** Returns the message, with its subject, id, body and headers. */
@@ -38,7 +34,7 @@ public final class Delivery {
     return leased.getLease();
   }
 
-  /** Returns 1 in the first attempt. Each retry and each expired lease adds 1. */
+  /** Returns 1 in the first attempt. Each failed attempt adds 1. */
   public int attempt() {
     return lease().getAttempt();
   }
@@ -48,9 +44,13 @@ public final class Delivery {
     return leased.getLastFailure();
   }
 
-  /** Returns whether the lease is known to be over, so that another worker may get the message. */
+  /**
+   * Returns whether the handler must stop, because another worker may get the message: the lease is
+   * lost, no node has confirmed it in time, or the handler has reached its timeout. The worker also
+   * interrupts the handler's thread. Stop with an exception, because returning may acknowledge.
+   */
   public boolean isLost() {
-    return !worker.holds(lease());
+    return lost.getAsBoolean();
   }
 
   /**
@@ -59,27 +59,17 @@ public final class Delivery {
    * @param delay when the message returns; zero: after the group's backoff
    */
   public void retry(Duration delay, String reason) {
-    chosen = settlement(Action.RETRY, delay, reason);
+    chosen = Settlements.of(lease(), Action.RETRY, delay, reason);
   }
 
   /** Returns the message to the group after a delay, without counting an attempt. */
   public void release(Duration delay) {
-    chosen = settlement(Action.RELEASE, delay, "");
+    chosen = Settlements.of(lease(), Action.RELEASE, delay, "");
   }
 
   /** Makes the message a dead letter, without further attempts. */
   public void deadLetter(String reason) {
-    chosen = settlement(Action.DEAD_LETTER, Duration.ZERO, reason);
-  }
-
-  /**
-   * Begins the lease again, without waiting for an answer. The worker never does this by itself,
-   * because the lease is the timeout for a handler that hangs.
-   *
-   * @param lease how long from now; zero: the group's lease
-   */
-  public void extend(Duration lease) {
-    worker.extend(settlement(Action.EXTEND, lease, ""));
+    chosen = Settlements.of(lease(), Action.DEAD_LETTER, Duration.ZERO, reason);
   }
 
   /** Returns the settlement after the handler has returned, or has thrown {@code failure}. */
@@ -89,19 +79,8 @@ public final class Delivery {
       return choice;
     }
     return failure == null
-        ? Settlement.newBuilder().setLease(lease()).setAction(Action.ACK).build()
-        : settlement(Action.RETRY, Duration.ZERO, failure.toString());
-  }
-
-  private Settlement settlement(Action action, Duration time, String reason) {
-    long millis = time.isNegative() ? 0 : (time.compareTo(LONGEST) < 0 ? time : LONGEST).toMillis();
-    return Settlement.newBuilder()
-        .setLease(lease())
-        .setAction(action)
-        .setDelayMillis(action == Action.EXTEND ? 0 : millis)
-        .setLeaseMillis(action == Action.EXTEND ? millis : 0)
-        .setReason(reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS)))
-        .build();
+        ? Settlements.of(lease(), Action.ACK)
+        : Settlements.of(lease(), Action.RETRY, Duration.ZERO, failure.toString());
   }
 
   @Override

@@ -3,6 +3,7 @@ package org.raftbroker.client;
 import static org.raftbroker.client.RetryPolicy.ALWAYS;
 import static org.raftbroker.client.RetryPolicy.IF_NOT_APPLIED;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.raftbroker.proto.admin.AdminGrpc;
@@ -18,9 +19,18 @@ import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.ListDeadLettersResponse;
 import org.raftbroker.proto.admin.ListGroupsRequest;
 import org.raftbroker.proto.admin.ListGroupsResponse;
+import org.raftbroker.proto.admin.ListPositionsRequest;
+import org.raftbroker.proto.admin.ListPositionsResponse;
+import org.raftbroker.proto.admin.ListRetriesRequest;
+import org.raftbroker.proto.admin.ListRetriesResponse;
+import org.raftbroker.proto.admin.ListWorkersRequest;
+import org.raftbroker.proto.admin.ListWorkersResponse;
+import org.raftbroker.proto.admin.Position;
 import org.raftbroker.proto.admin.ResendDeadLetterResponse;
+import org.raftbroker.proto.admin.Retry;
 import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
+import org.raftbroker.proto.admin.WorkerDescription;
 
 /**
  * Administers groups and their dead letters. One that does not exist gives {@code GROUP_NOT_FOUND}
@@ -38,7 +48,10 @@ public final class Groups {
     return create(group, settings, GroupStart.newBuilder().setEarliest(true).build());
   }
 
-  /** Creates a group. Fails with {@code GROUP_EXISTS} only if it exists with other settings. */
+  /**
+   * Creates a group, or keeps an existing one as it is. Fails with {@code GROUP_EXISTS} if that has
+   * other subjects, another order or another fairness depth.
+   */
   public CompletableFuture<GroupDescription> create(
       String group, GroupSettings settings, GroupStart start) {
     var request =
@@ -50,13 +63,23 @@ public final class Groups {
     return client.call(AdminGrpc.getCreateGroupMethod(), request, ALWAYS);
   }
 
-  /** Changes the settings that are set. Also pauses and resumes a group. */
+  /** Changes the settings that are set. */
   public CompletableFuture<GroupDescription> update(String group, GroupSettings settings) {
     var request = UpdateGroupRequest.newBuilder().setName(group).setSettings(settings).build();
     return client.call(AdminGrpc.getUpdateGroupMethod(), request, ALWAYS);
   }
 
-  /** Describes a group, and counts its backlog. */
+  /** Stops deliveries. Workers can still settle what they hold. */
+  public CompletableFuture<GroupDescription> pause(String group) {
+    return update(group, GroupSettings.newBuilder().setPaused(true).build());
+  }
+
+  /** Ends a pause. */
+  public CompletableFuture<GroupDescription> resume(String group) {
+    return update(group, GroupSettings.newBuilder().setPaused(false).build());
+  }
+
+  /** Describes a group, with its backlog. */
   public CompletableFuture<GroupDescription> describe(String group) {
     var request = DescribeGroupRequest.newBuilder().setName(group).build();
     return client.call(AdminGrpc.getDescribeGroupMethod(), request, ALWAYS);
@@ -96,6 +119,34 @@ public final class Groups {
         client.call(AdminGrpc.getDeleteGroupMethod(), request, IF_NOT_APPLIED), deleted -> null);
   }
 
+  /** Returns the workers, sorted by name, with the messages that they hold. */
+  public CompletableFuture<List<WorkerDescription>> workers(String group) {
+    var request = ListWorkersRequest.newBuilder().setGroup(group).build();
+    return UnaryCall.map(
+        client.call(AdminGrpc.getListWorkersMethod(), request, ALWAYS),
+        ListWorkersResponse::getWorkersList);
+  }
+
+  /**
+   * Returns the messages that will be tried again, by subject and id. Waits for a page at a time.
+   */
+  public Stream<Retry> retries(String group) {
+    return new Pages<>(
+            client,
+            AdminGrpc.getListRetriesMethod(),
+            token -> ListRetriesRequest.newBuilder().setGroup(group).setPageToken(token).build(),
+            ListRetriesResponse::getNextPageToken)
+        .stream().flatMap(page -> page.getRetriesList().stream());
+  }
+
+  /** Returns how far each group has come in a subject, sorted by group. */
+  public CompletableFuture<List<Position>> positions(String subject) {
+    var request = ListPositionsRequest.newBuilder().setSubject(subject).build();
+    return UnaryCall.map(
+        client.call(AdminGrpc.getListPositionsMethod(), request, ALWAYS),
+        ListPositionsResponse::getPositionsList);
+  }
+
   /** Returns the dead letters without bodies, by subject and id. Waits for a page at a time. */
   public Stream<DeadLetter> deadLetters(String group) {
     return new Pages<>(
@@ -112,7 +163,7 @@ public final class Groups {
     return client.call(AdminGrpc.getReadDeadLetterMethod(), letter(group, subject, id), ALWAYS);
   }
 
-  /** Publishes a dead letter on its subject again, and removes it. Returns the new id. */
+  /** Delivers a dead letter to its group again, and removes it. Returns the id that it gets. */
   public CompletableFuture<Long> resendDeadLetter(String group, String subject, long id) {
     var request = letter(group, subject, id);
     return UnaryCall.map(

@@ -1,7 +1,7 @@
 package org.raftbroker.client;
 
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 
 /** Processes the messages of a {@link Worker}, on as many threads as its concurrency allows. */
@@ -17,12 +17,15 @@ public interface MessageHandler {
    */
   void handle(Delivery delivery) throws Exception;
 
-  /** Returns a handler that ends when the work's future completes, and fails if that fails. */
+  /**
+   * Returns a handler that ends when the work's future completes, and fails if that fails. An
+   * interrupt would not stop the work, so long work should check {@link Delivery#isLost}.
+   */
   static MessageHandler awaiting(Function<Delivery, ? extends CompletionStage<?>> work) {
     return delivery -> {
       try {
-        work.apply(delivery).toCompletableFuture().get();
-      } catch (ExecutionException e) {
+        work.apply(delivery).toCompletableFuture().join();
+      } catch (CompletionException e) {
         throw e.getCause() instanceof Exception cause ? cause : e;
       }
     };

@@ -20,14 +20,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
-import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 
 /**
  * Passes the messages of a group to a handler, and settles them. Messages of one subject are
  * processed one after the other, unless the group is unordered. If its node fails, the worker keeps
- * its messages and searches for another node, without a time limit. Thread-safe.
+ * its messages and searches for another node, without a time limit. It renews the lease of a
+ * message until the handler returns or reaches {@link WorkerOptions#handlerTimeout}. Thread-safe.
  *
  * <p>Its threads are daemons: call {@link #await} to keep the program running.
  */
@@ -35,12 +35,14 @@ public final class Worker implements AutoCloseable {
   private static final String METHOD = "Consume";
   private static final Set<Code> FATAL =
       Set.of(Code.INVALID_ARGUMENT, Code.NOT_FOUND, Code.PERMISSION_DENIED, Code.UNAUTHENTICATED);
-  private static final Duration TICK = Duration.ofMillis(500);
   private static final Duration FOR_EVER = Duration.ofDays(36_500);
   private static final int MAX_HOST_CHARS = 100;
 
   /** How long a settlement waits for those of other handlers, to share a frame with them. */
   private static final Duration LINGER = Duration.ofMillis(1);
+
+  /** The longest pause between two streams while the worker has messages to lose. */
+  private static final Duration URGENT_PAUSE = Duration.ofMillis(250);
 
   private final Nodes nodes;
   private final ScheduledExecutorService timer;
@@ -48,8 +50,7 @@ public final class Worker implements AutoCloseable {
   private final WorkerOptions options;
   private final MessageHandler handler;
   private final Consumer<Worker> onEnd;
-  private final String name = processName();
-  private final long session = new SecureRandom().nextLong() | 1;
+  private final org.raftbroker.proto.Worker identity;
   private final Thread shutdownHook = new Thread(this::close, "raftbroker-drain");
   private final ExecutorService threads = Executors.newCachedThreadPool(new Daemons("handler"));
   private final Notifications notifications = new Notifications("listener");
@@ -58,11 +59,11 @@ public final class Worker implements AutoCloseable {
   private volatile @Nullable BrokerClientException failure;
 
   // Guarded by this.
-  private final Batches batches = new Batches();
+  private final Batches batches;
   private @Nullable ConsumeCall call;
   private @Nullable Search search;
   private int reconnects;
-  private int handling;
+  private long tickNanos;
   private boolean threadDue;
   private boolean flushDue;
   private boolean draining;
@@ -81,6 +82,19 @@ public final class Worker implements AutoCloseable {
     this.options = options;
     this.handler = handler;
     this.onEnd = onEnd;
+    this.identity = identity(options.group(), options.concurrency());
+    var warnings = new Warnings(options.group(), this::warn);
+    this.batches = new Batches(options.concurrency(), options.handlerTimeout(), warnings);
+  }
+
+  /** Returns how this process introduces itself to a group, with a new session. */
+  static org.raftbroker.proto.Worker identity(String group, int concurrency) {
+    return org.raftbroker.proto.Worker.newBuilder()
+        .setGroup(group)
+        .setName(processName())
+        .setConcurrency(concurrency)
+        .setSession(new SecureRandom().nextLong() | 1)
+        .build();
   }
 
   /** Waits until a node has accepted the worker. */
@@ -89,7 +103,7 @@ public final class Worker implements AutoCloseable {
       Runtime.getRuntime().addShutdownHook(shutdownHook);
     }
     later(this::connect, Duration.ZERO);
-    later(this::tick, TICK);
+    adjustTicks();
     try {
       opened.await();
     } catch (InterruptedException e) {
@@ -111,9 +125,6 @@ public final class Worker implements AutoCloseable {
     draining = true;
     drainDeadlineNanos = System.nanoTime() + options.drainTimeout().toNanos();
     batches.drain();
-    if (call != null) {
-      call.drain();
-    }
     flush();
   }
 
@@ -155,32 +166,19 @@ public final class Worker implements AutoCloseable {
     end(BrokerClientException.of(closed.asRuntimeException(), nodes.current()));
   }
 
-  synchronized boolean holds(Lease lease) {
-    return !hasEnded() && batches.holds(lease);
-  }
-
-  synchronized void extend(Settlement extension) {
-    batches.extend(extension);
-    flushSoon();
-  }
-
   private synchronized void connect() {
     if (hasEnded()) {
       return;
     }
     String node = nodes.current();
-    ConsumeRequest.Builder first = ConsumeRequest.newBuilder().setDrain(draining);
-    first
-        .getWorkerBuilder()
-        .setGroup(options.group())
-        .setName(name)
-        .setConcurrency(options.concurrency())
-        .setSession(session)
-        .setReconnects(reconnects++)
-        .addAllHeld(batches.resume());
+    var self =
+        identity.toBuilder()
+            .setReportsStart(true)
+            .setReconnects(reconnects++)
+            .addAllHeld(batches.resume(System.nanoTime()));
+    ConsumeRequest first = batches.nextFrame().setWorker(self).build();
     ConsumeCall next = new ConsumeCall(node, nodes.channel(node), search().share(0));
-    next.start(
-        first.build(), this::onFrame, (from, why) -> later(() -> onEnd(from, why), Duration.ZERO));
+    next.start(first, this::onFrame, (from, why) -> later(() -> onEnd(from, why), Duration.ZERO));
     call = next;
     flush();
   }
@@ -200,10 +198,10 @@ public final class Worker implements AutoCloseable {
       }
       from.heard(times.timeout());
       search = null;
-      frame.getBatchesList().forEach(batches::add);
-      frame.getLostList().forEach(batches::lose);
+      long now = System.nanoTime();
+      batches.receive(frame, now);
       for (SettleResult result : frame.getResultsList()) {
-        Batches.Unanswered sent = batches.answer(result);
+        Batches.Unanswered sent = batches.answer(result, now);
         if (sent != null) {
           boolean repeated = sent.sends > 1;
           BrokerClientException refusal = refusal(result, from.node());
@@ -213,7 +211,8 @@ public final class Worker implements AutoCloseable {
       if (batches.hasUnsent()) {
         flushSoon();
       }
-      addThreadIfNeeded();
+      adjustTicks();
+      addThreadIfNeeded(now);
     }
     int count = frame.getBatchesList().stream().mapToInt(batch -> batch.getMessagesCount()).sum();
     nodes.report(ClientEvent.frame(METHOD, from.node(), count));
@@ -240,6 +239,7 @@ public final class Worker implements AutoCloseable {
       return;
     }
     call = null;
+    batches.disconnect();
     if (from.hasLeft() && why.code() == Code.OK) {
       end(null);
       return;
@@ -250,22 +250,39 @@ public final class Worker implements AutoCloseable {
     } else if (draining && batches.isEmpty()) {
       end(null);
     } else {
-      later(this::connect, search().next(why));
+      Duration pause = search().next(why);
+      boolean shorten = pause.compareTo(URGENT_PAUSE) > 0 && batches.isUrgent(System.nanoTime());
+      later(this::connect, shorten ? URGENT_PAUSE : pause);
     }
   }
 
-  private synchronized void tick() {
-    if (hasEnded()) {
+  /** Starts the timer, or replaces it with the faster one that a short lease needs. */
+  private synchronized void adjustTicks() {
+    if (tickNanos != batches.tickNanos()) {
+      tickNanos = batches.tickNanos();
+      tickAfter(tickNanos);
+    }
+  }
+
+  private void tickAfter(long nanos) {
+    later(() -> tick(nanos), Duration.ofNanos(nanos));
+  }
+
+  private synchronized void tick(long periodNanos) {
+    if (hasEnded() || periodNanos != tickNanos) {
       return;
     }
-    later(this::tick, TICK);
+    tickAfter(periodNanos);
+    long now = System.nanoTime();
+    batches.tick(now);
+    flush();
     ConsumeCall current = call;
-    if (draining && System.nanoTime() - drainDeadlineNanos >= 0) {
+    if (draining && !hasEnded() && now - drainDeadlineNanos >= 0) {
       String text = "the worker has not drained in time; its messages may be delivered again";
       BrokerClientException late = BrokerClientException.timeout(text, nodes.current());
       nodes.report(ClientEvent.broken(METHOD, late));
       end(late);
-    } else if (current != null && current.isSilent()) {
+    } else if (current != null && (current.isSilent() || batches.mustMove(now))) {
       current.cancel();
       String node = current.node();
       onEnd(current, BrokerClientException.timeout("no answer from " + node + " in time", node));
@@ -276,23 +293,17 @@ public final class Worker implements AutoCloseable {
    * Wakes one thread at a time, and that thread wakes the next one if messages still wait. Fast
    * handlers therefore need few threads, whatever the concurrency.
    */
-  private void addThreadIfNeeded() {
-    if (!threadDue && canStart()) {
+  private void addThreadIfNeeded(long now) {
+    if (!threadDue && batches.canStart(now)) {
       threadDue = true;
       threads.execute(this::work);
     }
   }
 
-  private boolean canStart() {
-    return call != null
-        && call.hasAnswered()
-        && handling < options.concurrency()
-        && batches.hasWaiting();
-  }
-
   private void work() {
-    for (Delivery delivery = next(null); delivery != null; ) {
-      delivery = next(handle(delivery));
+    Runnable interrupt = Thread.currentThread()::interrupt;
+    for (Batches.Run run = first(interrupt); run != null; ) {
+      run = next(run, handle(new Delivery(run.message, run::isStopped)), interrupt);
     }
   }
 
@@ -301,33 +312,40 @@ public final class Worker implements AutoCloseable {
       handler.handle(delivery);
       return delivery.outcome(null);
     } catch (Throwable e) {
-      notifyListener(() -> options.listener().failed(delivery, e));
+      if (!delivery.isLost()) {
+        notifyListener(() -> options.listener().failed(delivery, e));
+      }
       return delivery.outcome(e);
-    } finally {
-      var unused = Thread.interrupted(); // a handler's interrupt must not fail the next message
     }
   }
 
-  /** Settles this thread's previous message, if it had one, and returns its next one. */
-  private synchronized @Nullable Delivery next(@Nullable Settlement previous) {
-    if (previous == null) {
-      threadDue = false;
-    } else {
-      handling--;
-      batches.finish(previous);
-    }
-    Delivery delivery = null;
-    if (canStart()) {
-      handling++;
-      delivery = new Delivery(batches.start(), this);
-      addThreadIfNeeded();
-    }
-    if (handling == 0) {
+  private synchronized Batches.@Nullable Run first(Runnable interrupt) {
+    threadDue = false;
+    return start(System.nanoTime(), interrupt);
+  }
+
+  /** Settles this thread's previous message, and returns its next one. */
+  private synchronized Batches.@Nullable Run next(
+      Batches.Run previous, Settlement outcome, Runnable interrupt) {
+    var unused = Thread.interrupted(); // it was meant for the previous message
+    long now = System.nanoTime();
+    batches.finish(previous, outcome, now);
+    Batches.Run run = start(now, interrupt);
+    if (batches.isIdle()) {
       flush();
-    } else if (previous != null) {
+    } else {
       flushSoon();
     }
-    return delivery;
+    return run;
+  }
+
+  private Batches.@Nullable Run start(long now, Runnable interrupt) {
+    if (!batches.canStart(now)) {
+      return null;
+    }
+    Batches.Run run = batches.start(now, interrupt);
+    addThreadIfNeeded(now);
+    return run;
   }
 
   private void flushSoon() {
@@ -350,8 +368,10 @@ public final class Worker implements AutoCloseable {
         end(null);
       }
     } else if (!current.hasLeft()) {
-      current.send(batches.takeUnsent());
-      if (draining && handling == 0) {
+      while (batches.hasUnsent()) {
+        current.send(batches.nextFrame().build());
+      }
+      if (draining && batches.isIdle()) {
         current.leave();
       }
     }
@@ -366,7 +386,8 @@ public final class Worker implements AutoCloseable {
       call = null;
     }
     failure = why;
-    threads.shutdownNow();
+    batches.stop();
+    threads.shutdown();
     onEnd.accept(this);
     try {
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
@@ -403,6 +424,10 @@ public final class Worker implements AutoCloseable {
     } catch (RejectedExecutionException clientIsClosed) {
       abort();
     }
+  }
+
+  private void warn(String warning) {
+    notifications.post(() -> options.listener().warned(warning));
   }
 
   private static void notifyListener(Runnable report) {

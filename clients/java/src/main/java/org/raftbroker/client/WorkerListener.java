@@ -14,7 +14,7 @@ public interface WorkerListener {
   default void status(GroupStatus status) {}
 
   /**
-   * Receives the result of each settlement except {@code EXTEND}.
+   * Receives the result of each settlement that ends an attempt.
    *
    * @param refusal null if the settlement took effect
    * @param repeated whether it was sent more than once; if so, {@code LEASE_LOST} may also mean
@@ -23,7 +23,15 @@ public interface WorkerListener {
   default void settled(
       Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {}
 
-  /** Receives what a handler has thrown. By default, logs it as a warning. */
+  /**
+   * Receives a line about a message that the worker had to give up, with its subject, its id and
+   * the fix; at most ten in 10 s. By default, logs it as a warning.
+   */
+  default void warned(String warning) {
+    System.getLogger(Worker.class.getName()).log(Level.WARNING, warning);
+  }
+
+  /** Receives what a handler has thrown, unless it had to stop. By default, logs a warning. */
   default void failed(Delivery delivery, Throwable failure) {
     System.getLogger(Worker.class.getName())
         .log(Level.WARNING, "the handler failed: " + delivery, failure);

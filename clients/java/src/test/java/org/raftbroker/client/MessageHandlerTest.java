@@ -9,12 +9,11 @@ import org.raftbroker.proto.LeasedMessage;
 
 class MessageHandlerTest {
   @Test
-  @SuppressWarnings("NullAway") // the work does not use the worker
   void awaitingFailsWithTheFailureOfTheFuture() {
     IOException failure = new IOException("boom");
     MessageHandler handler = MessageHandler.awaiting(d -> CompletableFuture.failedStage(failure));
 
-    Delivery delivery = new Delivery(LeasedMessage.getDefaultInstance(), null);
+    Delivery delivery = new Delivery(LeasedMessage.getDefaultInstance(), () -> false);
 
     assertThatThrownBy(() -> handler.handle(delivery)).isSameAs(failure);
   }

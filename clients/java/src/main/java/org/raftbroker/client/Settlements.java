@@ -1,0 +1,32 @@
+package org.raftbroker.client;
+
+import java.time.Duration;
+import org.raftbroker.proto.Lease;
+import org.raftbroker.proto.Settlement;
+import org.raftbroker.proto.Settlement.Action;
+
+/** Builds settlements that nodes accept. */
+final class Settlements {
+  private static final Duration LONGEST = Duration.ofDays(366);
+
+  /** Nodes keep no more, and a longer reason could exceed the size of a frame. */
+  private static final int MAX_REASON_CHARS = 256;
+
+  private Settlements() {}
+
+  static Settlement of(Lease lease, Action action) {
+    return Settlement.newBuilder().setLease(lease).setAction(action).build();
+  }
+
+  /** Returns a settlement whose {@code time} is the new lease of an extension, or else a delay. */
+  static Settlement of(Lease lease, Action action, Duration time, String reason) {
+    long millis = time.isNegative() ? 0 : (time.compareTo(LONGEST) < 0 ? time : LONGEST).toMillis();
+    return Settlement.newBuilder()
+        .setLease(lease)
+        .setAction(action)
+        .setDelayMillis(action == Action.EXTEND ? 0 : millis)
+        .setLeaseMillis(action == Action.EXTEND ? millis : 0)
+        .setReason(reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS)))
+        .build();
+  }
+}
