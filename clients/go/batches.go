@@ -2,145 +2,321 @@ package raftbroker
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"raftbroker.org/raftbroker/contract"
 )
 
-// frameSettlements fits the largest request of a node, even with the longest subjects and reasons.
-const frameSettlements = 1000
+const (
+	// frameSettlements fits the largest request of a node, even with the longest subjects and reasons.
+	frameSettlements = 1000
+	longestTick      = 250 * time.Millisecond
+	// A worker tries other nodes from moveBefore ahead of its deadline, each for moveAttempt.
+	moveBefore  = 3 * time.Second
+	moveAttempt = 2 * time.Second
+)
 
 // batches has the batches of a worker, from their arrival to the result of their last settlement. It decides which message may start,
-// and which settlements must be sent.
+// which handler must stop, and what must be sent.
 type batches struct {
+	concurrency    int
+	handlerTimeout time.Duration
+	warnings       warnings
+	// tickPeriod is how often tick must be called. It only ever falls.
+	tickPeriod time.Duration
+
 	byToken map[uint64]*batch
-	// waiting has the batches that have messages left, and none in progress.
-	waiting  []*batch
-	unsent   []*contract.Settlement
-	draining bool
+	// waiting has the batches whose next message only needs a handler.
+	waiting        []*batch
+	unsent         []*unanswered
+	running, stuck int
+	draining       bool
+	// After the deadline, another worker may get the batches; zero: none yet.
+	deadline time.Time
+
+	// Of the current stream.
+	openedAt             time.Time
+	connected, sentDrain bool
+	sentStuck            int
 }
 
 type batch struct {
 	left       []*contract.LeasedMessage
-	unanswered []*contract.Settlement
-	inProgress *contract.Lease
-	// cancel ends the context of the last message that has started.
-	cancel context.CancelCauseFunc
-	// extension belongs to the message in progress. It has no result, so each new stream repeats it.
-	extension *contract.Settlement
-	lost      bool
+	unanswered []*unanswered
+	run        *run
+	lease      time.Duration
+	renewedAt  time.Time
+	lost       bool
 }
 
-func (b *batches) add(arrived *contract.Batch) {
-	batch := &batch{left: arrived.GetMessages()}
-	b.byToken[batch.left[0].GetLease().GetToken()] = batch
-	b.queue(batch)
+// unanswered is a settlement that has no result yet.
+type unanswered struct {
+	*contract.Settlement
+	sends int
+}
+
+// run is one call of the handler. It is stuck if it continues after its message was settled.
+type run struct {
+	*contract.LeasedMessage
+	batch     *batch
+	startedAt time.Time
+	cancel    context.CancelCauseFunc
+	stopped   bool
+}
+
+// current returns the lease of the message that is in progress, or next; nil if the batch has none.
+func (b *batch) current() *contract.Lease {
+	switch {
+	case b.run != nil:
+		return b.run.Lease
+	case b.lost || len(b.left) == 0:
+		return nil
+	}
+	return b.left[0].Lease
+}
+
+// isAtRisk does not count repeated settlements: on a slow link, their results may wait behind a large message on every new stream.
+func (b *batch) isAtRisk() bool {
+	return b.current() != nil || (!b.lost && slices.ContainsFunc(b.unanswered, func(u *unanswered) bool { return u.sends <= 1 }))
+}
+
+func (b *batches) receive(frame *contract.ConsumeResponse, now time.Time) {
+	b.connected = true
+	if frame.HeldMillis > 0 {
+		b.deadline = now.Add(time.Duration(frame.HeldMillis) * time.Millisecond)
+	}
+	for _, arrived := range frame.Batches {
+		b.add(arrived, now)
+	}
+	for _, token := range frame.Lost {
+		if batch := b.byToken[token]; batch != nil {
+			b.lose(batch, now)
+		}
+	}
+	for _, result := range frame.Results {
+		if batch := b.byToken[result.Token]; batch != nil {
+			b.answer(batch, result, now)
+		}
+	}
+}
+
+func (b *batches) add(arrived *contract.Batch, now time.Time) {
+	batch := &batch{left: arrived.Messages, lease: time.Duration(arrived.LeaseMillis) * time.Millisecond, renewedAt: now}
+	b.byToken[batch.current().Token] = batch
+	// A renewal is then sent between a third and half of the lease.
+	b.tickPeriod = min(b.tickPeriod, batch.lease/6)
+	if arrived.Alone && !b.draining {
+		b.settle(batch, &contract.Settlement{Lease: batch.current(), Action: contract.Settlement_START})
+	} else {
+		b.queue(batch)
+	}
+}
+
+// lose starts no further message of a batch. One more settlement frees its slot at the node.
+func (b *batches) lose(batch *batch, now time.Time) {
+	current := batch.current()
+	batch.lost = true
+	if current == nil {
+		return
+	}
+	b.warnings.add(warnLost, current, now)
+	if batch.run != nil {
+		b.abandon(batch, &contract.Settlement{Lease: current, Action: contract.Settlement_RELEASE}, ErrLeaseLost)
+	} else if i := slices.Index(b.waiting, batch); i >= 0 { // otherwise, it waits for the result of START
+		b.waiting = slices.Delete(b.waiting, i, i+1)
+		b.release(batch)
+	}
+}
+
+func (b *batches) answer(batch *batch, result *contract.SettleResult, now time.Time) {
+	i := slices.IndexFunc(batch.unanswered, func(u *unanswered) bool { return u.Lease.Id == result.Id })
+	if i < 0 {
+		return
+	}
+	sent := batch.unanswered[i]
+	batch.unanswered = slices.Delete(batch.unanswered, i, i+1)
+	if sent.Action == contract.Settlement_START {
+		if result.Error != nil {
+			b.lose(batch, now)
+		}
+		b.queue(batch)
+		return
+	}
+	// A repeated settlement is also refused if its first copy took effect.
+	if result.Error != nil && sent.sends == 1 && sent.Action != contract.Settlement_RELEASE {
+		b.warnings.add(warnLost, sent.Lease, now)
+	}
+	if len(batch.unanswered) == 0 && batch.run == nil && len(batch.left) == 0 {
+		delete(b.byToken, result.Token)
+	}
+}
+
+func (b *batches) canStart(now time.Time) bool {
+	return b.connected && len(b.waiting) > 0 && b.running+b.stuck < b.concurrency && !b.isOverdue(now)
+}
+
+func (b *batches) start(now time.Time, cancel context.CancelCauseFunc) *run {
+	batch := b.waiting[0]
+	batch.run = &run{LeasedMessage: batch.left[0], batch: batch, startedAt: now, cancel: cancel}
+	b.waiting, batch.left = b.waiting[1:], batch.left[1:]
+	b.running++
+	return batch.run
+}
+
+// finish takes the outcome of a handler. That of a stuck handler is discarded.
+func (b *batches) finish(run *run, outcome *contract.Settlement, now time.Time) {
+	batch := run.batch
+	if batch.run != run {
+		b.stuck--
+		return
+	}
+	batch.run, batch.renewedAt = nil, now
+	b.running--
+	// The deadline has stopped it, and a failure of the broker must not cost an attempt.
+	if run.stopped && (outcome.Action == contract.Settlement_RETRY || outcome.Action == contract.Settlement_DEAD_LETTER) {
+		outcome = &contract.Settlement{Lease: run.Lease, Action: contract.Settlement_RELEASE}
+	}
+	b.settle(batch, outcome)
+	if len(batch.left) > 0 {
+		b.queue(batch)
+	}
+}
+
+// tick renews leases, and stops the handlers whose time is over.
+func (b *batches) tick(now time.Time) {
+	for _, batch := range b.byToken {
+		switch current, run := batch.current(), batch.run; {
+		case current == nil:
+		case run != nil && now.Sub(run.startedAt) >= b.handlerTimeout:
+			b.warnings.add(warnTimedOut, current, now)
+			reason := fmt.Errorf("%w of %d ms", ErrHandlerTimeout, b.handlerTimeout.Milliseconds())
+			b.abandon(batch, settlementOf(current, reason), ErrHandlerTimeout)
+		case run != nil && !run.stopped && b.isOverdue(now):
+			b.warnings.add(warnCutOff, current, now)
+			run.stopped = true
+			run.cancel(ErrLeaseLost)
+		case b.connected && now.Sub(batch.renewedAt) >= batch.lease/3:
+			b.renew(batch, now)
+		}
+	}
+	// They were on their way before the node knew of the stuck handlers.
+	if b.stuck > 0 && b.running+b.stuck >= b.concurrency {
+		b.releaseWaiting()
+	}
+}
+
+// isUrgent returns whether the worker has messages to lose, and can still keep them.
+func (b *batches) isUrgent(now time.Time) bool {
+	if now.Before(b.deadline) {
+		for _, batch := range b.byToken {
+			if batch.isAtRisk() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mustMove returns whether the worker must try another node, because this one gives it no more time.
+func (b *batches) mustMove(now time.Time) bool {
+	return b.isOverdue(now.Add(moveBefore)) && now.Sub(b.openedAt) >= moveAttempt && b.isUrgent(now)
+}
+
+func (b *batches) isOverdue(now time.Time) bool {
+	return !b.deadline.IsZero() && !now.Before(b.deadline)
+}
+
+// drain releases all messages that have not started, now and later.
+func (b *batches) drain() {
+	b.draining = true
+	b.releaseWaiting()
+}
+
+func (b *batches) hasUnsent() bool {
+	return len(b.unsent) > 0 || b.stuck != b.sentStuck || b.draining != b.sentDrain
+}
+
+// nextFrame returns what the current stream has not received yet.
+func (b *batches) nextFrame() *contract.ConsumeRequest {
+	count := min(len(b.unsent), frameSettlements)
+	frame := &contract.ConsumeRequest{Drain: b.draining, Settlements: make([]*contract.Settlement, count)}
+	if b.stuck != b.sentStuck {
+		frame.StuckHandlers = new(int32(b.stuck))
+	}
+	for i, next := range b.unsent[:count] {
+		next.sends++
+		frame.Settlements[i] = next.Settlement
+	}
+	b.unsent, b.sentStuck, b.sentDrain = b.unsent[count:], b.stuck, b.draining
+	return frame
+}
+
+// resume returns the leases that a new stream must state, and makes all that is unanswered unsent.
+func (b *batches) resume(now time.Time) (held []*contract.Lease) {
+	b.unsent, b.openedAt, b.sentStuck, b.sentDrain = nil, now, 0, false
+	for _, batch := range b.byToken {
+		b.unsent = append(b.unsent, batch.unanswered...)
+		if batch.lost {
+			continue
+		}
+		for _, sent := range batch.unanswered {
+			if sent.Action != contract.Settlement_START {
+				held = append(held, sent.Lease)
+			}
+		}
+		if batch.run != nil {
+			held = append(held, batch.run.Lease)
+		}
+		for _, message := range batch.left {
+			held = append(held, message.Lease)
+		}
+		if batch.current() != nil {
+			b.renew(batch, now) // the last renewal may not have arrived
+		}
+	}
+	return held
+}
+
+func (b *batches) renew(batch *batch, now time.Time) {
+	batch.renewedAt = now
+	b.unsent = append(b.unsent, &unanswered{Settlement: &contract.Settlement{Lease: batch.current(), Action: contract.Settlement_EXTEND}})
+}
+
+// abandon settles a message without waiting for its handler.
+func (b *batches) abandon(batch *batch, settlement *contract.Settlement, cause error) {
+	batch.run.cancel(cause)
+	batch.run = nil
+	b.running--
+	b.stuck++
+	b.settle(batch, settlement)
 }
 
 func (b *batches) queue(batch *batch) {
-	if b.draining {
+	if b.draining || batch.lost {
 		b.release(batch)
 	} else {
 		b.waiting = append(b.waiting, batch)
 	}
 }
 
-// lose starts no further message of a batch. One more settlement frees its slot at the node.
-func (b *batches) lose(token uint64) {
-	batch := b.byToken[token]
-	if batch == nil {
-		return
-	}
-	if batch.inProgress != nil {
-		batch.cancel(ErrLeaseLost)
-	} else if i := slices.Index(b.waiting, batch); i >= 0 {
-		b.waiting = slices.Delete(b.waiting, i, i+1)
-		b.release(batch)
-	}
-	batch.lost, batch.left = true, nil
-}
-
-// drain releases all messages that have not started, now and later, before their leases expire.
-func (b *batches) drain() {
+func (b *batches) releaseWaiting() {
 	for _, batch := range b.waiting {
 		b.release(batch)
 	}
-	b.draining, b.waiting = true, nil
-}
-
-func (b *batches) start(cancel context.CancelCauseFunc) *contract.LeasedMessage {
-	batch := b.waiting[0]
-	message := batch.left[0]
-	b.waiting, batch.left = b.waiting[1:], batch.left[1:]
-	batch.inProgress, batch.cancel = message.GetLease(), cancel
-	return message
-}
-
-func (b *batches) extend(extension *contract.Settlement) {
-	if batch := b.byToken[extension.Lease.GetToken()]; batch != nil && !batch.lost && batch.inProgress == extension.Lease {
-		batch.extension = extension
-		b.unsent = append(b.unsent, extension)
-	}
-}
-
-func (b *batches) finish(settlement *contract.Settlement) {
-	batch := b.byToken[settlement.Lease.GetToken()]
-	batch.inProgress, batch.extension = nil, nil
-	b.settle(batch, settlement)
-	if len(batch.left) > 0 {
-		b.queue(batch)
-	}
-}
-
-func (b *batches) answer(result *contract.SettleResult) {
-	batch := b.byToken[result.GetToken()]
-	if batch == nil {
-		return
-	}
-	batch.unanswered = slices.DeleteFunc(batch.unanswered, func(s *contract.Settlement) bool { return s.Lease.GetId() == result.GetId() })
-	if len(batch.unanswered) == 0 && batch.inProgress == nil && len(batch.left) == 0 {
-		delete(b.byToken, result.GetToken())
-	}
-}
-
-func (b *batches) nextFrame() (frame []*contract.Settlement) {
-	count := min(len(b.unsent), frameSettlements)
-	frame, b.unsent = b.unsent[:count], b.unsent[count:]
-	return frame
-}
-
-// resume returns the leases that a new stream must state, and makes all unanswered settlements unsent.
-func (b *batches) resume() (held []*contract.Lease) {
-	b.unsent = nil
-	for _, batch := range b.byToken {
-		b.unsent = append(b.unsent, batch.unanswered...)
-		if batch.lost {
-			continue
-		}
-		for _, settlement := range batch.unanswered {
-			held = append(held, settlement.Lease)
-		}
-		if batch.inProgress != nil {
-			held = append(held, batch.inProgress)
-		}
-		for _, message := range batch.left {
-			held = append(held, message.GetLease())
-		}
-		if batch.extension != nil {
-			b.unsent = append(b.unsent, batch.extension)
-		}
-	}
-	return held
+	b.waiting = nil
 }
 
 func (b *batches) release(batch *batch) {
-	b.settle(batch, &contract.Settlement{Lease: batch.left[0].GetLease(), Action: contract.Settlement_RELEASE})
+	b.settle(batch, &contract.Settlement{Lease: batch.left[0].Lease, Action: contract.Settlement_RELEASE})
 }
 
 func (b *batches) settle(batch *batch, settlement *contract.Settlement) {
-	batch.unanswered = append(batch.unanswered, settlement)
-	b.unsent = append(b.unsent, settlement)
-	if settlement.Action != contract.Settlement_ACK {
+	sent := &unanswered{Settlement: settlement}
+	batch.unanswered = append(batch.unanswered, sent)
+	b.unsent = append(b.unsent, sent)
+	if settlement.Action != contract.Settlement_ACK && settlement.Action != contract.Settlement_START {
 		batch.left = nil
 	}
 }

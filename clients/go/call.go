@@ -2,6 +2,7 @@ package raftbroker
 
 import (
 	"context"
+	"iter"
 	"path"
 	"time"
 
@@ -48,6 +49,25 @@ func call[Answer any](ctx context.Context, nodes *nodes, method string, request 
 		}
 		if err := retries.wait(ctx, failure); err != nil {
 			return nil, err
+		}
+	}
+}
+
+// pages returns the items of a list. It reads a page at a time: read returns the items for a page token, and the next token.
+func pages[Item any](read func(token string) ([]*Item, string, error)) iter.Seq2[*Item, error] {
+	return func(yield func(*Item, error) bool) {
+		for token, more := "", true; more; more = token != "" {
+			items, next, err := read(token)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, item := range items {
+				if !yield(item, nil) {
+					return
+				}
+			}
+			token = next
 		}
 	}
 }

@@ -8,29 +8,35 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"raftbroker.org/raftbroker/contract"
 )
 
 const (
-	consumeMethod       = "Consume"
-	defaultDrainTimeout = 30 * time.Second
+	consumeMethod         = "Consume"
+	defaultDrainTimeout   = 30 * time.Second
+	defaultHandlerTimeout = time.Hour
+	// urgentPause is the longest pause between two streams while the worker has messages to lose.
+	urgentPause = 250 * time.Millisecond
 )
 
 var (
 	fatalForWorkers = []codes.Code{codes.InvalidArgument, codes.NotFound, codes.PermissionDenied, codes.Unauthenticated}
+	errEnded        = status.Error(codes.Unavailable, "the node ended the stream")
 	errNotDrained   = status.Error(codes.DeadlineExceeded, "the worker has not drained in time; its messages may be delivered again")
 )
 
-// Handler processes a message of a group. Returning nil acknowledges it. An error retries it after the group's backoff, with the
-// error's text as the reason; [RetryAfter], [Release] and [DeadLetter] choose other outcomes. The context ends with [ErrLeaseLost], or
-// when [Client.Consume] returns, but not while the worker drains.
+// Handler processes a message of a group. Returning nil acknowledges it. An error or a panic retries it after the group's backoff, with
+// its text as the reason; [RetryAfter], [Release] and [DeadLetter] choose other outcomes. The context ends with [ErrLeaseLost] or
+// [ErrHandlerTimeout], or when [Client.Consume] returns, but not while the worker drains. Stop with an error then.
 type Handler func(context.Context, Delivery) error
 
 // GroupStatus has the backlog of a group, and why a worker is idle.
@@ -40,7 +46,14 @@ type GroupStatus = contract.GroupStatus
 type ConsumeOption func(*worker)
 
 // Concurrency sets how many handlers may run at once: 1 to 10,000; default 1.
-func Concurrency(handlers int) ConsumeOption { return func(w *worker) { w.concurrency = handlers } }
+func Concurrency(handlers int) ConsumeOption {
+	return func(w *worker) { w.batches.concurrency = handlers }
+}
+
+// HandlerTimeout sets how long a handler may take for a message; default 1 h. After that, its context ends, and the attempt has failed.
+func HandlerTimeout(timeout time.Duration) ConsumeOption {
+	return func(w *worker) { w.batches.handlerTimeout = timeout }
+}
 
 // DrainTimeout sets how long running handlers may take after the worker has begun to drain; default 30 s.
 func DrainTimeout(timeout time.Duration) ConsumeOption {
@@ -54,6 +67,8 @@ func OnStatus(onStatus func(*GroupStatus)) ConsumeOption {
 
 // Consume passes the messages of a group to a handler, and settles them. Messages of one subject are processed one after the other,
 // unless the group is unordered. If its node fails, it keeps its messages and searches for another node, without a time limit.
+// It renews the lease of a message until the handler returns or reaches the [HandlerTimeout]. It logs the messages that it has to give
+// up, and panics, with log/slog.
 //
 // When ctx ends or the client is closed, it drains: it starts no further message, and returns nil when the others are settled. It
 // returns an [Error], without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, or if
@@ -69,27 +84,45 @@ func (c *Client) Consume(ctx context.Context, group string, handler Handler, opt
 	life, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer end(nil)
 	w := &worker{
-		nodes: c.nodes, group: group, session: rand.Uint64() | 1, handler: handler, concurrency: 1, onStatus: func(*GroupStatus) {},
-		drainTimeout: defaultDrainTimeout, caller: ctx, life: life, changed: make(chan struct{}, 1), batches: batches{byToken: map[uint64]*batch{}},
+		nodes: c.nodes, handler: handler, onStatus: func(*GroupStatus) {}, drainTimeout: defaultDrainTimeout, caller: ctx, life: life,
+		changed: make(chan struct{}, 1), ticker: time.NewTicker(longestTick), move: func(error) {},
+		batches: batches{
+			concurrency: 1, handlerTimeout: defaultHandlerTimeout, warnings: warnings{group: group}, tickPeriod: longestTick,
+			byToken: map[uint64]*batch{},
+		},
 	}
 	for _, option := range options {
 		option(w)
 	}
-	if w.concurrency < 1 {
-		return fmt.Errorf("the concurrency is %d; the minimum is 1", w.concurrency)
+	if w.batches.concurrency < 1 {
+		return fmt.Errorf("the concurrency is %d; the minimum is 1", w.batches.concurrency)
+	}
+	if w.batches.handlerTimeout <= 0 {
+		return fmt.Errorf("the handler timeout is %s; it must be above 0", w.batches.handlerTimeout)
 	}
 	if w.drainTimeout <= 0 {
 		return fmt.Errorf("the drain timeout is %s; it must be above 0", w.drainTimeout)
 	}
 	defer context.AfterFunc(ctx, func() {
-		w.change((*batches).drain)
+		w.change(func(b *batches, _ time.Time) { b.drain() })
 		select {
 		case <-time.After(w.drainTimeout):
 			end(errNotDrained)
 		case <-life.Done():
 		}
 	})()
-	return w.run()
+	go w.tick()
+	return w.run(identity(group, w.batches.concurrency))
+}
+
+// identity returns how this process introduces itself to a group, with a new session.
+func identity(group string, concurrency int) *contract.Worker {
+	self := &contract.Worker{Group: group, Concurrency: int32(concurrency), Session: rand.Uint64() | 1}
+	// Without a name, the node uses the worker's address.
+	if host, err := os.Hostname(); err == nil {
+		self.Name = fmt.Sprintf("%.100s:%d", host, os.Getpid())
+	}
+	return self
 }
 
 // addWorker makes Close wait for one more worker, unless Close has begun.
@@ -106,35 +139,32 @@ func (c *Client) addWorker() bool {
 // worker receives batches and sends settlements, over a series of streams.
 type worker struct {
 	nodes        *nodes
-	group        string
-	session      uint64
 	handler      Handler
-	concurrency  int
 	drainTimeout time.Duration
 	onStatus     func(*GroupStatus)
 	// The worker drains when caller ends. life ends with the worker.
 	caller, life context.Context
 	// changed has an element if there may be something new to send.
 	changed chan struct{}
+	ticker  *time.Ticker
 
-	mutex    sync.Mutex
-	batches  batches
-	handling int
-	// connected is whether the current stream has had a frame.
-	connected bool
+	mutex   sync.Mutex
+	batches batches
+	// move ends the current stream.
+	move context.CancelCauseFunc
 }
 
 // run opens one stream after another. Once a node has accepted the worker, only a refusal ends the search.
-func (w *worker) run() error {
+func (w *worker) run(self *contract.Worker) error {
 	retries, accepted := newRetries(w.nodes), false
-	for reconnects := int32(0); ; reconnects++ {
+	for self.ReportsStart = true; ; self.Reconnects++ {
 		node := w.nodes.acquire(false)
-		err := w.consumeAt(node, reconnects, retries.allowance(0))
+		err := w.consumeAt(node, proto.CloneOf(self), retries.allowance(0))
 		w.nodes.release(node)
-		var served, drained bool
-		w.change(func(b *batches) {
-			served, w.connected = w.connected, false
-			drained = b.draining && len(b.byToken) == 0
+		var served, drained, urgent bool
+		w.change(func(b *batches, now time.Time) {
+			served, b.connected = b.connected, false
+			drained, urgent = b.draining && len(b.byToken) == 0, b.isUrgent(now)
 		})
 		if err == nil {
 			return nil
@@ -155,21 +185,41 @@ func (w *worker) run() error {
 		if refused || w.life.Err() != nil || retries.isHopeless() || (!accepted && pause >= retries.left()) {
 			return failure
 		}
+		if urgent {
+			pause = min(pause, urgentPause)
+		}
 		time.Sleep(pause)
+	}
+}
+
+// tick is the worker's only timer for leases, so that a fast handler pays for none.
+func (w *worker) tick() {
+	for {
+		select {
+		case <-w.life.Done():
+			return
+		case <-w.ticker.C:
+			w.change(func(b *batches, now time.Time) {
+				if b.tick(now); b.mustMove(now) {
+					w.move(errSilent)
+				}
+			})
+		}
 	}
 }
 
 // consumeAt works at one node until the stream breaks, and returns the reason; nil if the worker has drained. The first frame may
 // take as long as allowance.
-func (w *worker) consumeAt(node *node, reconnects int32, allowance time.Duration) error {
+func (w *worker) consumeAt(node *node, self *contract.Worker, allowance time.Duration) error {
 	ctx, cancel := context.WithCancelCause(w.life)
+	w.change(func(b *batches, now time.Time) { self.Held, w.move = b.resume(now), cancel })
 	watchdog := time.AfterFunc(min(allowance, w.nodes.timeout), func() { cancel(errSilent) })
 	defer watchdog.Stop()
 	var sender sync.WaitGroup
 	left := false
 	stream, err := node.broker.Consume(ctx)
 	if err == nil {
-		sender.Go(func() { left = w.send(ctx, stream, reconnects) })
+		sender.Go(func() { left = w.send(ctx, stream, self) })
 	}
 	for err == nil {
 		var frame *contract.ConsumeResponse
@@ -187,30 +237,26 @@ func (w *worker) consumeAt(node *node, reconnects int32, allowance time.Duration
 	if left {
 		return nil
 	}
-	return status.Error(codes.Unavailable, "the node ended the stream")
+	return errEnded
 }
 
 // send returns whether it has half-closed the stream after draining. If the stream breaks, the receiver gets the reason.
-func (w *worker) send(ctx context.Context, stream contract.Broker_ConsumeClient, reconnects int32) bool {
-	self := &contract.Worker{Group: w.group, Concurrency: int32(w.concurrency), Session: w.session, Reconnects: reconnects}
-	// Without a name, the node uses the worker's address.
-	if host, err := os.Hostname(); err == nil {
-		self.Name = fmt.Sprintf("%.100s:%d", host, os.Getpid())
-	}
-	w.mutex.Lock()
-	self.Held = w.batches.resume()
-	w.mutex.Unlock()
-	for drained := false; ctx.Err() == nil; self = nil {
+func (w *worker) send(ctx context.Context, stream contract.Broker_ConsumeClient, self *contract.Worker) bool {
+	for ; ctx.Err() == nil; self = nil {
+		var frame *contract.ConsumeRequest
 		w.mutex.Lock()
-		frame := &contract.ConsumeRequest{Worker: self, Settlements: w.batches.nextFrame(), Drain: w.batches.draining}
-		idle := w.handling == 0
+		if self != nil || w.batches.hasUnsent() {
+			frame = w.batches.nextFrame()
+			frame.Worker = self
+		}
+		done := w.batches.draining && w.batches.running == 0
 		w.mutex.Unlock()
 		switch {
-		case self != nil || len(frame.Settlements) > 0 || frame.Drain != drained:
-			if drained = frame.Drain; stream.Send(frame) != nil {
+		case frame != nil:
+			if stream.Send(frame) != nil {
 				return false
 			}
-		case drained && idle:
+		case done:
 			return stream.CloseSend() == nil
 		default:
 			select {
@@ -223,20 +269,16 @@ func (w *worker) send(ctx context.Context, stream contract.Broker_ConsumeClient,
 }
 
 func (w *worker) receive(frame *contract.ConsumeResponse, node *node) {
-	count := 0
-	w.change(func(b *batches) {
-		w.connected = true
-		for _, batch := range frame.GetBatches() {
-			count += len(batch.GetMessages())
-			b.add(batch)
-		}
-		for _, token := range frame.GetLost() {
-			b.lose(token)
-		}
-		for _, result := range frame.GetResults() {
-			b.answer(result)
+	w.change(func(b *batches, now time.Time) {
+		period := b.tickPeriod
+		if b.receive(frame, now); b.tickPeriod != period {
+			w.ticker.Reset(b.tickPeriod)
 		}
 	})
+	count := 0
+	for _, batch := range frame.GetBatches() {
+		count += len(batch.GetMessages())
+	}
 	w.nodes.report(node, Event{Method: consumeMethod, Count: count})
 	for _, result := range frame.GetResults() {
 		if refusal := result.GetError(); refusal != nil {
@@ -249,18 +291,14 @@ func (w *worker) receive(frame *contract.ConsumeResponse, node *node) {
 }
 
 // change changes the state under the mutex, and then starts and sends what has become possible.
-func (w *worker) change(change func(*batches)) {
+func (w *worker) change(change func(*batches, time.Time)) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	change(&w.batches)
-	for w.connected && w.handling < w.concurrency && len(w.batches.waiting) > 0 && w.caller.Err() == nil {
-		w.handling++
+	now := time.Now()
+	change(&w.batches, now)
+	for w.batches.canStart(now) && w.caller.Err() == nil {
 		ctx, cancel := context.WithCancelCause(w.life)
-		leased := w.batches.start(cancel)
-		go func() {
-			defer cancel(nil)
-			w.handle(ctx, leased)
-		}()
+		go w.handle(ctx, w.batches.start(now, cancel))
 	}
 	select {
 	case w.changed <- struct{}{}:
@@ -268,12 +306,20 @@ func (w *worker) change(change func(*batches)) {
 	}
 }
 
-func (w *worker) handle(ctx context.Context, leased *contract.LeasedMessage) {
-	lease := leased.GetLease()
-	delivery := Delivery{messageOf(leased.GetMessage()), int(lease.GetAttempt()), leased.GetLastFailure(), lease, w}
-	settlement := settlementOf(lease, w.handler(ctx, delivery))
-	w.change(func(b *batches) {
-		w.handling--
-		b.finish(settlement)
-	})
+func (w *worker) handle(ctx context.Context, run *run) {
+	var outcome *contract.Settlement
+	defer func() {
+		var stack []byte
+		if outcome == nil { // a panic, or runtime.Goexit
+			outcome, stack = settlementOf(run.Lease, fmt.Errorf("panic: %v", recover())), debug.Stack()
+		}
+		run.cancel(nil)
+		w.change(func(b *batches, now time.Time) {
+			if stack != nil {
+				b.warnings.add("the handler panicked", run.Lease, now, "reason", outcome.Reason, "stack", string(stack))
+			}
+			b.finish(run, outcome, now)
+		})
+	}()
+	outcome = settlementOf(run.Lease, w.handler(ctx, deliveryOf(run.LeasedMessage)))
 }

@@ -11,25 +11,25 @@ import (
 
 const longestDelay = 366 * 24 * time.Hour
 
-// ErrLeaseLost is the [context.Cause] of a handler's context if its lease is over, so that another worker may get the message.
-var ErrLeaseLost = errors.New("the lease is lost")
+// The [context.Cause] of a handler's context if the handler must stop, because another worker may get the message.
+var (
+	// ErrLeaseLost means that the lease is over, or that no node has confirmed it in time.
+	ErrLeaseLost = errors.New("the lease is lost")
+	// ErrHandlerTimeout means that the handler has reached the [HandlerTimeout].
+	ErrHandlerTimeout = errors.New("the handler reached its timeout")
+)
 
 // Delivery is one attempt to process a message of a group.
 type Delivery struct {
 	Message
-	// Attempt is 1 in the first attempt. Each retry and each expired lease adds 1.
+	// Attempt is 1 in the first attempt. Each failed attempt adds 1.
 	Attempt int
 	// LastFailure is why the previous attempt failed; empty in the first attempt.
 	LastFailure string
-
-	lease  *contract.Lease
-	worker *worker
 }
 
-// Extend begins the lease again, without waiting for an answer; 0: the group's lease. The worker never does this by itself,
-// because the lease is the timeout for a handler that hangs.
-func (d Delivery) Extend(lease time.Duration) {
-	d.worker.change(func(b *batches) { b.extend(settlementOf(d.lease, outcome{contract.Settlement_EXTEND, lease, nil})) })
+func deliveryOf(leased *contract.LeasedMessage) Delivery {
+	return Delivery{messageOf(leased.Message), int(leased.Lease.Attempt), leased.LastFailure}
 }
 
 // RetryAfter returns an error with which a handler chooses the delay of the retry, up to 366 days; 0: the group's backoff.

@@ -40,22 +40,11 @@ func (s Subjects) Describe(ctx context.Context, subject string) (*SubjectDescrip
 
 // List returns the subjects that begin with a prefix, sorted by name. It reads a page at a time.
 func (s Subjects) List(ctx context.Context, prefix string) iter.Seq2[*SubjectDescription, error] {
-	return func(yield func(*SubjectDescription, error) bool) {
-		for token, more := "", true; more; more = token != "" {
-			request := &contract.ListSubjectsRequest{Prefix: prefix, PageToken: token}
-			page, err := call[contract.ListSubjectsResponse](ctx, s.nodes, contract.Admin_ListSubjects_FullMethodName, request, repeatable)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, subject := range page.GetSubjects() {
-				if !yield(subject, nil) {
-					return
-				}
-			}
-			token = page.GetNextPageToken()
-		}
-	}
+	return pages(func(token string) ([]*SubjectDescription, string, error) {
+		request := &contract.ListSubjectsRequest{Prefix: prefix, PageToken: token}
+		page, err := call[contract.ListSubjectsResponse](ctx, s.nodes, contract.Admin_ListSubjects_FullMethodName, request, repeatable)
+		return page.GetSubjects(), page.GetNextPageToken(), err
+	})
 }
 
 // Purge removes the messages up to an id, or all with 0. It returns the lowest id that may still have a message.

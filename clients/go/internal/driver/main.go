@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"raftbroker.org/raftbroker"
+	"raftbroker.org/raftbroker/contract"
 )
 
 type traceKey struct{}
@@ -28,10 +29,12 @@ type driver struct {
 	unsubscribe context.CancelFunc
 	subscriber  sync.WaitGroup
 	released    atomic.Bool
+	freed       chan struct{}
+	received    []raftbroker.ReceivedMessage
 }
 
 func main() {
-	d := driver{ctx: context.Background()}
+	d := driver{ctx: context.Background(), freed: make(chan struct{}, 1)}
 	lines := bufio.NewScanner(os.Stdin)
 	lines.Buffer(nil, 8<<20)
 	for lines.Scan() {
@@ -109,7 +112,17 @@ func (d *driver) run(command, subject string, rest []string) (any, error) {
 	case "ungroup":
 		return "ok", d.client.Groups().Delete(d.ctx, subject)
 	case "consume":
-		return "ok", d.consume(subject, int(number(rest[0])), millis(rest[1]))
+		return "ok", d.consume(subject, int(number(rest[0])), millis(rest[1]), millis(rest[2]))
+	case "receive":
+		return d.receive(subject, int(number(rest[0])), millis(rest[1]))
+	case "settle":
+		return "ok", d.settle(d.received[number(subject)], rest[0])
+	case "inspect":
+		return d.inspect(subject, rest[0]), nil
+	case "repair":
+		return d.repair(subject, rest[0]), nil
+	case "retain":
+		return d.retain(subject), nil
 	}
 	panic("no command " + command)
 }
@@ -212,13 +225,80 @@ func (d *driver) first(subject string, start raftbroker.Start) raftbroker.Messag
 	panic("the subscription ended without an error")
 }
 
-func (d *driver) consume(group string, concurrency int, drainTimeout time.Duration) error {
+func (d *driver) receive(group string, most int, wait time.Duration) (_ string, err error) {
+	d.received, err = d.client.Receive(d.ctx, group, most, wait)
+	var texts []string
+	for _, m := range d.received {
+		texts = append(texts, fmt.Sprintf("%d %s %d%s", m.ID, m.Body, m.Attempt, m.LastFailure))
+	}
+	return strings.Join(texts, ","), err
+}
+
+func (d *driver) settle(m raftbroker.ReceivedMessage, action string) error {
+	switch action {
+	case "ack":
+		return m.Ack(d.ctx)
+	case "retry":
+		return m.Retry(d.ctx, time.Millisecond, errors.New("later"))
+	case "release":
+		return m.Release(d.ctx, 0)
+	case "extend":
+		return m.Extend(d.ctx, time.Minute)
+	}
+	return m.DeadLetter(d.ctx, errors.New("hopeless"))
+}
+
+func (d *driver) inspect(group, subject string) string {
+	groups := d.client.Groups()
+	listed, inFlight, failures := false, int64(0), ""
+	for found, err := range groups.List(d.ctx) {
+		listed = listed || must(found, err).Name == group
+	}
+	for _, worker := range must(groups.Workers(d.ctx, group)) {
+		inFlight += worker.InFlight
+	}
+	for retry, err := range groups.Retries(d.ctx, group) {
+		failures += must(retry, err).LastFailure
+	}
+	return fmt.Sprintf("%t %d %s %d", listed, inFlight, failures, must(groups.Positions(d.ctx, subject))[0].NextId)
+}
+
+func (d *driver) repair(group, subject string) string {
+	groups := d.client.Groups()
+	paused := must(groups.Pause(d.ctx, group)).Settings.GetPaused()
+	attempts := must(groups.Update(d.ctx, group, &raftbroker.GroupSettings{MaxAttempts: new(int32(7))})).Settings.GetMaxAttempts()
+	var ids []string
+	for letter, err := range groups.DeadLetters(d.ctx, group) {
+		ids = append(ids, fmt.Sprint(must(letter, err).Id))
+	}
+	body := must(groups.ReadDeadLetter(d.ctx, group, subject, 1)).Body
+	resent := must(groups.ResendDeadLetter(d.ctx, group, subject, 1))
+	must(0, groups.DropDeadLetter(d.ctx, group, subject, 2))
+	must(groups.Seek(d.ctx, group, &raftbroker.GroupStart{Start: &contract.GroupStart_Now{Now: true}}))
+	must(groups.SeekSubject(d.ctx, group, subject, 2))
+	return fmt.Sprintf("%t %d %s %s %d %t", paused, attempts, strings.Join(ids, ","), string(body), resent, must(groups.Resume(d.ctx, group)).Settings.GetPaused())
+}
+
+func (d *driver) retain(pattern string) string {
+	retention := d.client.Retention()
+	policy := &raftbroker.RetentionPolicy{Subjects: pattern, Limits: &raftbroker.SubjectSettings{MaxMessages: new(int64(1))}}
+	removed := must(retention.DryRun(d.ctx, policy)).RemovedMessages
+	before := len(must(retention.List(d.ctx)))
+	must(0, retention.Set(d.ctx, policy))
+	added := len(must(retention.List(d.ctx))) - before
+	must(0, retention.Delete(d.ctx, pattern))
+	return fmt.Sprint(removed, added, len(must(retention.List(d.ctx)))-before)
+}
+
+func (d *driver) consume(group string, concurrency int, drainTimeout, handlerTimeout time.Duration) error {
 	ctx, stop := signal.NotifyContext(d.ctx, syscall.SIGTERM)
 	defer stop()
 	idle := func(status *raftbroker.GroupStatus) { fmt.Println("idle", int(status.GetIdleBecause())) }
 	return d.client.Consume(ctx, group, func(ctx context.Context, m raftbroker.Delivery) error {
 		fmt.Println("handling", m.Subject, m.ID, m.Attempt, m.LastFailure)
 		switch body := string(m.Body); {
+		case body == "fail" && m.Attempt == 2:
+			panic("boom")
 		case body == "fail":
 			return errors.New("boom")
 		case body == "choose" && m.Attempt > 1:
@@ -228,7 +308,6 @@ func (d *driver) consume(group string, concurrency int, drainTimeout time.Durati
 		case body == "choose":
 			return raftbroker.Release(0)
 		case body == "hold":
-			m.Extend(time.Minute)
 			d.first(group, raftbroker.FromEarliest())
 		case body == "close":
 			go d.client.Close()
@@ -237,9 +316,16 @@ func (d *driver) consume(group string, concurrency int, drainTimeout time.Durati
 			}
 		case body == "hang" && m.Attempt == 1:
 			<-ctx.Done()
+		case body == "stuck":
+			<-ctx.Done()
+			fmt.Println("stopped", errors.Is(context.Cause(ctx), raftbroker.ErrLeaseLost))
+			<-d.freed
+			return nil
+		case body == "free":
+			d.freed <- struct{}{}
 		}
 		return ctx.Err()
-	}, raftbroker.Concurrency(concurrency), raftbroker.DrainTimeout(drainTimeout), raftbroker.OnStatus(idle))
+	}, raftbroker.Concurrency(concurrency), raftbroker.DrainTimeout(drainTimeout), raftbroker.HandlerTimeout(handlerTimeout), raftbroker.OnStatus(idle))
 }
 
 func (d *driver) list(prefix string) (string, error) {

@@ -1,0 +1,47 @@
+package raftbroker
+
+import (
+	"context"
+
+	"raftbroker.org/raftbroker/contract"
+)
+
+type (
+	// RetentionPolicy says what the subjects of a pattern keep.
+	RetentionPolicy = contract.RetentionPolicy
+	// RetentionEffect has what a policy would remove.
+	RetentionEffect = contract.SetRetentionResponse
+)
+
+// Retention administers retention policies.
+type Retention struct{ nodes *nodes }
+
+// Retention returns the administration of retention policies.
+func (c *Client) Retention() Retention { return Retention{c.nodes} }
+
+// Set sets the policy of a pattern, and replaces its previous one.
+func (r Retention) Set(ctx context.Context, policy *RetentionPolicy) error {
+	request := &contract.SetRetentionRequest{Policy: policy}
+	_, err := call[RetentionEffect](ctx, r.nodes, contract.Admin_SetRetention_FullMethodName, request, repeatable)
+	return err
+}
+
+// DryRun returns what a policy would remove now, and changes nothing.
+func (r Retention) DryRun(ctx context.Context, policy *RetentionPolicy) (*RetentionEffect, error) {
+	request := &contract.SetRetentionRequest{Policy: policy, DryRun: true}
+	return call[RetentionEffect](ctx, r.nodes, contract.Admin_SetRetention_FullMethodName, request, repeatable)
+}
+
+// List returns the policies. A subject follows the first one that matches it.
+func (r Retention) List(ctx context.Context) ([]*RetentionPolicy, error) {
+	request := &contract.ListRetentionRequest{}
+	response, err := call[contract.ListRetentionResponse](ctx, r.nodes, contract.Admin_ListRetention_FullMethodName, request, repeatable)
+	return response.GetPolicies(), err
+}
+
+// Delete deletes the policy of a pattern, or fails with RETENTION_NOT_FOUND.
+func (r Retention) Delete(ctx context.Context, pattern string) error {
+	request := &contract.DeleteRetentionRequest{Subjects: pattern}
+	_, err := call[contract.DeleteRetentionResponse](ctx, r.nodes, contract.Admin_DeleteRetention_FullMethodName, request, atMostOnce)
+	return err
+}

@@ -1,0 +1,40 @@
+package raftbroker
+
+import (
+	"log/slog"
+	"time"
+
+	"raftbroker.org/raftbroker/contract"
+)
+
+const (
+	warnTimedOut = "the handler reached its timeout, so the attempt failed; make the handler faster, or raise HandlerTimeout"
+	warnLost     = "the lease is lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease"
+	warnCutOff   = "no node confirmed the lease in time, so the handler must stop; check the network and the cluster"
+
+	linesPerWindow = 10
+	warningWindow  = 10 * time.Second
+)
+
+// warnings logs the messages that a worker had to give up. Thousands may be lost at once, so it limits its lines; the next line counts
+// those that were left out.
+type warnings struct {
+	group             string
+	windowBegan       time.Time
+	lines, suppressed int
+}
+
+func (w *warnings) add(problem string, lease *contract.Lease, now time.Time, more ...any) {
+	if now.Sub(w.windowBegan) >= warningWindow {
+		w.windowBegan, w.lines = now, 0
+	}
+	if w.lines == linesPerWindow {
+		w.suppressed++
+		return
+	}
+	if w.suppressed > 0 {
+		more = append(more, "suppressed", w.suppressed)
+	}
+	w.lines, w.suppressed = w.lines+1, 0
+	slog.Warn(problem, append([]any{"group", w.group, "subject", lease.Subject, "id", lease.Id}, more...)...)
+}
