@@ -6,7 +6,7 @@ import pickle
 import signal
 import sys
 import threading
-from collections.abc import Awaitable, Generator, Iterable
+from collections.abc import AsyncIterable, Awaitable, Generator, Iterable, Sequence
 from concurrent.futures import Future
 from contextlib import aclosing, closing, suppress
 from contextvars import ContextVar
@@ -16,14 +16,18 @@ from typing import Any, TypeVar
 
 from raftbroker import (
     BlockingClient,
+    BlockingReceivedMessage,
     BrokerError,
     Client,
     ClientOptions,
     ConsumeOptions,
     Delivery,
     GroupSettings,
+    GroupStart,
     Message,
     PublishOptions,
+    ReceivedMessage,
+    RetentionPolicy,
     Start,
     SubjectDescription,
     SubjectSettings,
@@ -43,6 +47,10 @@ def say(*words: object) -> None:
 
 async def result(value: Awaitable[T] | T) -> T:
     return await value if isinstance(value, Awaitable) else value
+
+
+async def listed(items: AsyncIterable[T] | Iterable[T]) -> list[T]:
+    return [item async for item in items] if isinstance(items, AsyncIterable) else list(items)
 
 
 def described(subject: SubjectDescription) -> str:
@@ -80,7 +88,8 @@ def fork(subject: str, address: str) -> str:
 class Driver:
     client: Client | BlockingClient
     subscription: asyncio.Task[None]
-    released = False
+    received: Sequence[ReceivedMessage | BlockingReceivedMessage]
+    released = freed = False
 
     async def run(self, command: str, subject: str, *rest: str) -> object:
         match command:
@@ -104,7 +113,7 @@ class Driver:
                 return f"{message.id} {message.body.decode()} {message.headers.get('traceparent', '')}"
             case "subscribe":
                 start = Start.id(int(rest[0])) if int(rest[0]) else Start.now()
-                self.subscription = asyncio.create_task(self.receive(subject, start))
+                self.subscription = asyncio.create_task(self.subscribe(subject, start))
             case "unsubscribe":
                 self.client.close() if isinstance(self.client, BlockingClient) else self.subscription.cancel()
                 await asyncio.wait([self.subscription])
@@ -124,7 +133,19 @@ class Driver:
             case "ungroup":
                 await result(self.client.groups.delete(subject))
             case "consume":
-                await self.consume(subject, int(rest[0]), int(rest[1]))
+                await self.consume(subject, *map(int, rest))
+            case "receive":
+                call: Any = self.client.receive(subject, int(rest[0]), int(rest[1]) / 1000)
+                self.received = await result(call)
+                return ",".join(f"{m.id} {m.body.decode()} {m.attempt}{m.last_failure}" for m in self.received)
+            case "settle":
+                await self.settle(self.received[int(subject)], rest[0])
+            case "inspect":
+                return await self.inspect(subject, rest[0])
+            case "repair":
+                return await self.repair(subject, rest[0])
+            case "retain":
+                return await self.retain(subject)
             case "pipe":
                 return (await self.stream(subject, rest))[0]
             case "awkward":
@@ -152,9 +173,7 @@ class Driver:
             case "describe":
                 return described(await result(subjects.describe(subject)))
             case "list":
-                if isinstance(self.client, Client):
-                    return ",".join([found.subject async for found in self.client.subjects.list(subject)])
-                return ",".join(found.subject for found in self.client.subjects.list(subject))
+                return ",".join(found.subject for found in await listed(subjects.list(subject)))
             case "purge":
                 return await result(subjects.purge(subject, number))
             case "delete":
@@ -226,7 +245,58 @@ class Driver:
         async with aclosing(self.client.subscribe(subject, start)) as messages:
             return await anext(messages)
 
-    async def consume(self, group: str, concurrency: int, drain_millis: int) -> None:
+    async def settle(self, message: ReceivedMessage | BlockingReceivedMessage, action: str) -> None:
+        match action:
+            case "ack":
+                await result(message.ack())
+            case "retry":
+                await result(message.retry("later", 0.001))
+            case "release":
+                await result(message.release())
+            case "extend":
+                await result(message.extend(60))
+            case _:
+                await result(message.dead_letter("hopeless"))
+
+    async def inspect(self, group: str, subject: str) -> str:
+        groups = self.client.groups
+        exists = any(found.name == group for found in await listed(groups.list()))
+        in_flight = sum(worker.in_flight for worker in await result(groups.workers(group)))
+        failures = ",".join(retry.last_failure for retry in await listed(groups.retries(group)))
+        return f"{str(exists).lower()} {in_flight} {failures} {(await result(groups.positions(subject)))[0].next_id}"
+
+    async def repair(self, group: str, subject: str) -> str:
+        groups = self.client.groups
+        results: list[object] = [
+            (await result(groups.pause(group))).settings.paused,
+            (await result(groups.update(group, GroupSettings(max_attempts=7)))).settings.max_attempts,
+            ",".join(str(letter.id) for letter in await listed(groups.dead_letters(group))),
+            (await result(groups.read_dead_letter(group, subject, 1))).body.decode(),
+            await result(groups.resend_dead_letter(group, subject, 1)),
+        ]
+        await result(groups.drop_dead_letter(group, subject, 2))
+        await result(groups.seek(group, GroupStart(now=True)))
+        await result(groups.seek_subject(group, subject, 2))
+        results.append((await result(groups.resume(group))).settings.paused)
+        return " ".join(map(str, results)).lower()
+
+    async def retain(self, pattern: str) -> str:
+        retention = self.client.retention
+        policy = RetentionPolicy(subjects=pattern, limits=SubjectSettings(max_messages=1))
+        removed = (await result(retention.dry_run(policy))).removed_messages
+        before = len(await result(retention.list()))
+        await result(retention.set(policy))
+        added = len(await result(retention.list())) - before
+        await result(retention.delete(pattern))
+        return f"{removed} {added} {len(await result(retention.list())) - before}"
+
+    async def consume(self, group: str, concurrency: int, drain_millis: int, handler_millis: int) -> None:
+        async def hang(message: Delivery) -> None:
+            """Raises an exception when the handler must stop. Only a thread needs the flag for that."""
+            while isinstance(self.client, Client) or not message.is_lost:  # noqa: ASYNC110 (there is only this flag)
+                await asyncio.sleep(0.01)
+            raise asyncio.CancelledError
+
         async def handle(message: Delivery) -> None:
             say("handling", message.subject, message.id, message.attempt, message.last_failure)
             match message.body:
@@ -238,7 +308,6 @@ class Driver:
                     message.retry("later", 0.001) if self.released else message.release()
                     self.released = True
                 case b"hold":
-                    message.extend(60)
                     await self.first(group, Start.earliest())
                 case b"close":
                     if isinstance(self.client, Client):
@@ -246,12 +315,21 @@ class Driver:
                     else:
                         threading.Thread(target=self.client.close).start()
                     await self.first(group, Start.earliest())
-                case b"hang":
-                    while message.attempt == 1 and not message.is_lost:  # noqa: ASYNC110 (there is only this flag)
+                case b"hang" if message.attempt == 1:
+                    await hang(message)
+                case b"stuck":
+                    with suppress(asyncio.CancelledError):
+                        await hang(message)
+                    say("stopped", message.is_lost)
+                    while not self.freed:  # noqa: ASYNC110 (handlers may have different loops)
                         await asyncio.sleep(0.01)
+                    self.freed = False
+                case b"free":
+                    self.freed = True
 
         options = ConsumeOptions(on_status=lambda status: say("idle", status.idle_because))
         options["drain_timeout"] = drain_millis / 1000
+        options["handler_timeout"] = handler_millis / 1000
         earlier = signal.getsignal(signal.SIGTERM)
         if isinstance(self.client, Client):
             await self.client.consume(group, handle, concurrency=concurrency, **options)
@@ -281,7 +359,7 @@ class Driver:
                         break
         return ",".join(seen)
 
-    async def receive(self, subject: str, start: Start) -> None:
+    async def subscribe(self, subject: str, start: Start) -> None:
         def progress(head: int) -> None:
             say("progress", head)
 

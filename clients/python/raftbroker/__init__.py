@@ -3,14 +3,19 @@ subscribes without gaps or duplicates, fetches messages, and works for groups. I
 that it can reach."""
 
 from raftbroker import _environment as _environment
-from raftbroker.blocking import BlockingClient, BlockingPublisher
+from raftbroker.blocking import BlockingClient, BlockingPublisher, BlockingReceivedMessage
 from raftbroker.client import Client
 from raftbroker.contract.admin_pb2 import (
+    DeadLetter,
     GroupDescription,
     GroupSettings,
     GroupStart,
+    Position,
+    RetentionPolicy,
+    Retry,
     SubjectDescription,
     SubjectSettings,
+    WorkerDescription,
 )
 from raftbroker.contract.broker_pb2 import GroupStatus
 from raftbroker.delivery import Delivery
@@ -18,14 +23,17 @@ from raftbroker.errors import BrokerError
 from raftbroker.message import Message, Reach, Start
 from raftbroker.options import ClientOptions, ConsumeOptions, Event, PublishOptions, Tls
 from raftbroker.publisher import Publisher
+from raftbroker.receive import ReceivedMessage
 
 __all__ = [
     "BlockingClient",
     "BlockingPublisher",
+    "BlockingReceivedMessage",
     "BrokerError",
     "Client",
     "ClientOptions",
     "ConsumeOptions",
+    "DeadLetter",
     "Delivery",
     "Event",
     "GroupDescription",
@@ -33,11 +41,16 @@ __all__ = [
     "GroupStart",
     "GroupStatus",
     "Message",
+    "Position",
     "PublishOptions",
     "Publisher",
     "Reach",
+    "ReceivedMessage",
+    "RetentionPolicy",
+    "Retry",
     "Start",
     "SubjectDescription",
     "SubjectSettings",
     "Tls",
+    "WorkerDescription",
 ]

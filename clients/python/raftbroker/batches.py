@@ -2,115 +2,272 @@
 
 from __future__ import annotations
 
+import math
 from collections import deque
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from raftbroker.contract.broker_pb2 import Batch, Lease, LeasedMessage, Settlement, SettleResult
+from raftbroker.contract.broker_pb2 import (
+    Batch,
+    ConsumeRequest,
+    ConsumeResponse,
+    Lease,
+    LeasedMessage,
+    Settlement,
+    SettleResult,
+)
+from raftbroker.warnings import CUT_OFF, LOST, TIMED_OUT, Warnings
 
 _FRAME_SETTLEMENTS = 1000
 """Fits the largest request of a node, even with the longest subjects and reasons."""
+
+_LONGEST_TICK = 0.25
+
+_MOVE_BEFORE, _MOVE_ATTEMPT = 3.0, 2.0
+"""How long before its deadline a worker tries other nodes, and for how long each."""
+
+
+@dataclass(slots=True, eq=False)
+class _Unanswered:
+    settlement: Settlement
+    sends: int = 0
+
+
+@dataclass(slots=True, eq=False)
+class Run:
+    """One call of the handler. It is stuck if it continues after its message was settled."""
+
+    message: LeasedMessage
+    batch: _Held
+    started_at: float
+    signal: Callable[[], object] | None
+    stopped: bool = False
+
+    def stop(self) -> None:
+        signal, self.signal, self.stopped = self.signal, None, True
+        if signal:
+            signal()
 
 
 @dataclass(slots=True, eq=False)
 class _Held:
     left: deque[LeasedMessage]
-    unanswered: dict[int, Settlement] = field(default_factory=dict)  # by id, in their order
-    in_progress: Lease | None = None
-    extension: Settlement | None = None  # has no result, so each new stream repeats it
+    lease_seconds: float
+    renewed_at: float
+    unanswered: dict[int, _Unanswered] = field(default_factory=dict)  # by id, in their order
+    run: Run | None = None
     lost: bool = False
+
+    @property
+    def current(self) -> Lease | None:
+        """The lease of the message that is in progress, or next."""
+        if self.run:
+            return self.run.message.lease
+        return self.left[0].lease if self.left and not self.lost else None
+
+    @property
+    def is_at_risk(self) -> bool:
+        """Repeated settlements do not count: on a slow link, their results may wait behind a large message on every
+        new stream."""
+        return self.current is not None or (not self.lost and any(u.sends <= 1 for u in self.unanswered.values()))
 
 
 class Batches:
-    """Decides which message may start, and which settlements must be sent."""
+    """Decides which message may start, which handler must stop, and what must be sent. Times are seconds of a monotonic
+    clock."""
 
-    def __init__(self) -> None:
+    def __init__(self, concurrency: int, handler_timeout: float, warnings: Warnings) -> None:
+        self._concurrency = concurrency
+        self._handler_timeout = handler_timeout
+        self._warnings = warnings
         self._by_token: dict[int, _Held] = {}
-        # The batches that have messages left, and none in progress.
+        # The batches whose next message only needs a handler.
         self.waiting: deque[_Held] = deque()
-        self.unsent: list[Settlement] = []
+        self._unsent: list[_Unanswered] = []
+        self.running = self._stuck = 0
         self.draining = False
+        # How often `tick` must be called. It only ever falls.
+        self.tick_seconds = _LONGEST_TICK
+        # After this time, another worker may get the batches.
+        self._deadline = math.inf
+        # Of the current stream.
+        self.connected = self._sent_drain = False
+        self._opened_at = 0.0
+        self._sent_stuck = 0
 
     @property
     def is_empty(self) -> bool:
         """Whether every message has a result, or was dropped."""
         return not self._by_token
 
-    def holds(self, lease: Lease) -> bool:
-        batch = self._by_token.get(lease.token)
-        return batch is not None and not batch.lost
+    def receive(self, frame: ConsumeResponse, now: float) -> None:
+        self.connected = True
+        if frame.held_millis:
+            self._deadline = now + frame.held_millis / 1000
+        for arrived in frame.batches:
+            self._add(arrived, now)
+        for token in frame.lost:
+            if batch := self._by_token.get(token):
+                self._lose(batch, now)
+        for result in frame.results:
+            if batch := self._by_token.get(result.token):
+                self._answer(batch, result, now)
 
-    def add(self, arrived: Batch) -> None:
-        batch = self._by_token[arrived.messages[0].lease.token] = _Held(deque(arrived.messages))
-        if self.draining:
-            self._release(batch)
+    def _add(self, arrived: Batch, now: float) -> None:
+        first = arrived.messages[0].lease
+        batch = self._by_token[first.token] = _Held(deque(arrived.messages), arrived.lease_millis / 1000, now)
+        # A renewal is then sent between a third and half of the lease.
+        self.tick_seconds = min(self.tick_seconds, batch.lease_seconds / 6)
+        if arrived.alone and not self.draining:
+            self._settle(batch, Settlement(lease=first, action=Settlement.START))
         else:
-            self.waiting.append(batch)
+            self._queue(batch, self.waiting.append)
 
-    def lose(self, token: int) -> None:
+    def _lose(self, batch: _Held, now: float) -> None:
         """Starts no further message of a batch. One more settlement frees its slot at the node."""
-        if batch := self._by_token.get(token):
-            batch.lost = True
-            if batch in self.waiting:
-                self.waiting.remove(batch)
-                self._release(batch)
-            batch.left.clear()
+        current, batch.lost = batch.current, True
+        if current is None:
+            return
+        self._warnings.add(LOST, current, now)
+        if batch.run:
+            self._abandon(batch.run, Settlement(lease=current, action=Settlement.RELEASE))
+        elif batch in self.waiting:  # otherwise, it waits for the result of START
+            self.waiting.remove(batch)
+            self._release(batch)
+
+    def _answer(self, batch: _Held, result: SettleResult, now: float) -> None:
+        if not (sent := batch.unanswered.pop(result.id, None)):
+            return
+        refused, action = result.HasField("error"), sent.settlement.action
+        if action == Settlement.START:
+            if refused:
+                self._lose(batch, now)
+            self._queue(batch, self.waiting.append)
+            return
+        # A repeated settlement is also refused if its first copy took effect.
+        if refused and sent.sends == 1 and action != Settlement.RELEASE:
+            self._warnings.add(LOST, sent.settlement.lease, now)
+        if not (batch.unanswered or batch.run or batch.left):
+            del self._by_token[result.token]
+
+    def start(self, now: float, signal: Callable[[], object] | None) -> Run | None:
+        """Starts the next message for a free handler, if one may start. `signal` stops the handler."""
+        if not (self.connected and self.waiting and now < self._deadline):
+            return None
+        batch = self.waiting.popleft()
+        batch.run = Run(batch.left.popleft(), batch, now, signal)
+        self.running += 1
+        return batch.run
+
+    def finish(self, run: Run, outcome: Settlement, now: float) -> None:
+        """Takes the outcome of a handler. That of a stuck handler is discarded."""
+        batch = run.batch
+        if batch.run is not run:
+            self._stuck -= 1
+            return
+        batch.run, batch.renewed_at = None, now
+        self.running -= 1
+        # The deadline has stopped it, and a failure of the broker must not cost an attempt.
+        if run.stopped and outcome.action in (Settlement.RETRY, Settlement.DEAD_LETTER):
+            outcome = Settlement(lease=outcome.lease, action=Settlement.RELEASE)
+        self._settle(batch, outcome)
+        if batch.left:
+            self._queue(batch, self.waiting.appendleft)
+
+    def tick(self, now: float) -> None:
+        """Renews leases, and stops the handlers whose time is over."""
+        for batch in self._by_token.values():
+            current, run = batch.current, batch.run
+            if current is None:
+                continue
+            if run and now - run.started_at >= self._handler_timeout:
+                self._warnings.add(TIMED_OUT, current, now)
+                reason = f"the handler reached its timeout of {round(1000 * self._handler_timeout)} ms"
+                self._abandon(run, Settlement(lease=current, action=Settlement.RETRY, reason=reason))
+            elif run and not run.stopped and now >= self._deadline:
+                self._warnings.add(CUT_OFF, current, now)
+                run.stop()
+            elif self.connected and now - batch.renewed_at >= batch.lease_seconds / 3:
+                self._renew(batch, now)
+        # They were on their way before the node knew of the stuck handlers.
+        if self._stuck and self.running + self._stuck >= self._concurrency:
+            self._release_waiting()
+
+    def is_urgent(self, now: float) -> bool:
+        """Returns whether the worker has messages to lose, and can still keep them."""
+        return now < self._deadline < math.inf and any(batch.is_at_risk for batch in self._by_token.values())
+
+    def must_move(self, now: float) -> bool:
+        """Returns whether the worker must try another node, because this one gives it no more time."""
+        return now + _MOVE_BEFORE >= self._deadline and now - self._opened_at >= _MOVE_ATTEMPT and self.is_urgent(now)
 
     def drain(self) -> None:
-        """Releases all messages that have not started, now and later, before their leases expire."""
+        """Releases all messages that have not started, now and later."""
         self.draining = True
+        self._release_waiting()
+
+    def stop(self) -> None:
+        """Stops all handlers, because the worker ends."""
+        for batch in self._by_token.values():
+            if batch.run:
+                batch.run.stop()
+
+    @property
+    def has_unsent(self) -> bool:
+        return bool(self._unsent) or self._stuck != self._sent_stuck or self.draining != self._sent_drain
+
+    def next_frame(self) -> ConsumeRequest:
+        """Returns what the current stream has not received yet."""
+        taken = self._unsent[:_FRAME_SETTLEMENTS]
+        del self._unsent[:_FRAME_SETTLEMENTS]
+        for sent in taken:
+            sent.sends += 1
+        stuck = None if self._stuck == self._sent_stuck else self._stuck
+        self._sent_stuck, self._sent_drain = self._stuck, self.draining
+        return ConsumeRequest(settlements=[u.settlement for u in taken], drain=self.draining, stuck_handlers=stuck)
+
+    def resume(self, now: float) -> list[Lease]:
+        """Returns the leases that a new stream must state, and makes all that is unanswered unsent."""
+        self._unsent, self._opened_at, self._sent_stuck, self._sent_drain = [], now, 0, False
+        held: list[Lease] = []
+        for batch in self._by_token.values():
+            self._unsent += batch.unanswered.values()
+            if batch.lost:
+                continue
+            held += [u.settlement.lease for u in batch.unanswered.values() if u.settlement.action != Settlement.START]
+            held += [batch.run.message.lease] if batch.run else []
+            held += [message.lease for message in batch.left]
+            if batch.current is not None:
+                self._renew(batch, now)  # the last renewal may not have arrived
+        return held
+
+    def _renew(self, batch: _Held, now: float) -> None:
+        batch.renewed_at = now
+        self._unsent.append(_Unanswered(Settlement(lease=batch.current, action=Settlement.EXTEND)))
+
+    def _abandon(self, run: Run, settlement: Settlement) -> None:
+        """Settles a message without waiting for its handler."""
+        run.batch.run = None
+        self.running -= 1
+        self._stuck += 1
+        self._settle(run.batch, settlement)
+        run.stop()
+
+    def _queue(self, batch: _Held, to_waiting: Callable[[_Held], None]) -> None:
+        if self.draining or batch.lost:
+            self._release(batch)
+        else:
+            to_waiting(batch)
+
+    def _release_waiting(self) -> None:
         while self.waiting:
             self._release(self.waiting.popleft())
-
-    def start(self) -> LeasedMessage:
-        batch = self.waiting.popleft()
-        message = batch.left.popleft()
-        batch.in_progress = message.lease
-        return message
-
-    def extend(self, extension: Settlement) -> None:
-        batch = self._by_token.get(extension.lease.token)
-        if batch and not batch.lost and batch.in_progress == extension.lease:
-            batch.extension = extension
-            self.unsent.append(extension)
-
-    def finish(self, settlement: Settlement) -> None:
-        batch = self._by_token[settlement.lease.token]
-        batch.in_progress = batch.extension = None
-        self._settle(batch, settlement)
-        if batch.left and self.draining:
-            self._release(batch)
-        elif batch.left:
-            self.waiting.appendleft(batch)
-
-    def answer(self, result: SettleResult) -> None:
-        if batch := self._by_token.get(result.token):
-            batch.unanswered.pop(result.id, None)
-            if not (batch.unanswered or batch.in_progress or batch.left):
-                del self._by_token[result.token]
-
-    def next_frame(self) -> list[Settlement]:
-        frame = self.unsent[:_FRAME_SETTLEMENTS]
-        del self.unsent[:_FRAME_SETTLEMENTS]
-        return frame
-
-    def resume(self) -> list[Lease]:
-        """Returns the leases that a new stream must state, and makes all unanswered settlements unsent."""
-        held: list[Lease] = []
-        self.unsent = []
-        for batch in self._by_token.values():
-            self.unsent += batch.unanswered.values()
-            if not batch.lost:
-                held += [settlement.lease for settlement in batch.unanswered.values()]
-                held += [batch.in_progress] if batch.in_progress else []
-                held += [message.lease for message in batch.left]
-                self.unsent += [batch.extension] if batch.extension else []
-        return held
 
     def _release(self, batch: _Held) -> None:
         self._settle(batch, Settlement(lease=batch.left[0].lease, action=Settlement.RELEASE))
 
     def _settle(self, batch: _Held, settlement: Settlement) -> None:
-        batch.unanswered[settlement.lease.id] = settlement
-        self.unsent.append(settlement)
-        if settlement.action != Settlement.ACK:
+        sent = batch.unanswered[settlement.lease.id] = _Unanswered(settlement)
+        self._unsent.append(sent)
+        if settlement.action not in (Settlement.ACK, Settlement.START):
             batch.left.clear()

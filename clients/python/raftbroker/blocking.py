@@ -10,18 +10,20 @@ import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, suppress
+from dataclasses import dataclass, field
 from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
 
 from raftbroker.background import BACKGROUND
 from raftbroker.calls import batches
 from raftbroker.client import Client
-from raftbroker.contract.admin_pb2 import SubjectDescription
-from raftbroker.contract.broker_pb2 import PublishRequest
-from raftbroker.delivery import Delivery
+from raftbroker.contract.broker_pb2 import PublishRequest, Settlement
+from raftbroker.delivery import Attempt, Delivery
 from raftbroker.groups import Groups
 from raftbroker.message import Message, Start, messages_of
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler
 from raftbroker.publisher import Publisher
+from raftbroker.receive import Receive, Settler
+from raftbroker.retention import Retention
 from raftbroker.subjects import Subjects
 from raftbroker.worker import LEFT_EARLY, Worker, completion, is_unfinished, settling
 
@@ -63,6 +65,18 @@ def _blocking(
     return wait
 
 
+def _iterating(
+    method: Callable[Concatenate[_Inner, _Arguments], AsyncGenerator[_Result, None]],
+) -> Callable[Concatenate[_Wrapper[_Inner], _Arguments], Generator[_Result, None, None]]:
+    @functools.wraps(method)
+    def iterate(
+        self: _Wrapper[_Inner], /, *args: _Arguments.args, **kwargs: _Arguments.kwargs
+    ) -> Generator[_Result, None, None]:
+        return _iterate(method(self._inner, *args, **kwargs))
+
+    return iterate
+
+
 class BlockingClient(_Wrapper[Client]):
     """A `Client` whose methods wait for their results. Any thread may use it.
 
@@ -74,6 +88,7 @@ class BlockingClient(_Wrapper[Client]):
         BACKGROUND.clients.add(self._inner._nodes)
         self.subjects = BlockingSubjects(self._inner.subjects)
         self.groups = BlockingGroups(self._inner.groups)
+        self.retention = BlockingRetention(self._inner.retention)
 
     publish = _blocking(Client.publish)
     fetch = _blocking(Client.fetch)
@@ -117,7 +132,8 @@ class BlockingClient(_Wrapper[Client]):
         """Works for a group like `Client.consume`. Handlers run on `concurrency` threads, and Ctrl-C drains them. To
         drain from another thread, close the client. `on_status` must not call the client.
 
-        An `async def` handler gets a new event loop for each message."""
+        Python cannot interrupt a thread, so a long handler should check `is_lost`. An `async def` handler gets a new
+        event loop for each message."""
         require_handler(handler, concurrency)
 
         def start() -> Worker:
@@ -127,6 +143,33 @@ class BlockingClient(_Wrapper[Client]):
             return _messages(start)
         _handle(start(), handler)
         return None
+
+    def receive(self, group: str, max_messages: int, wait_seconds: float) -> list[BlockingReceivedMessage]:
+        """Returns messages like `Client.receive`."""
+        received = _wait(Receive(self._inner._nodes, group, max_messages, wait_seconds).run)
+        return [BlockingReceivedMessage._leased(leased, _settle=settle) for leased, settle in received]
+
+
+@dataclass(frozen=True, slots=True)
+class BlockingReceivedMessage(Attempt):
+    """A `ReceivedMessage` for threads."""
+
+    _settle: Settler = field(repr=False)
+
+    def ack(self) -> None:
+        _wait(lambda: self._settle(Settlement.ACK))
+
+    def retry(self, reason: str, delay_seconds: float = 0) -> None:
+        _wait(lambda: self._settle(Settlement.RETRY, delay_seconds, reason))
+
+    def release(self, delay_seconds: float = 0) -> None:
+        _wait(lambda: self._settle(Settlement.RELEASE, delay_seconds))
+
+    def dead_letter(self, reason: str) -> None:
+        _wait(lambda: self._settle(Settlement.DEAD_LETTER, 0, reason))
+
+    def extend(self, seconds: float = 0) -> None:
+        _wait(lambda: self._settle(Settlement.EXTEND, seconds))
 
 
 def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
@@ -139,7 +182,7 @@ def _messages(start: Callable[[], Worker]) -> Generator[Delivery, None, None]:
                     yield message
                     failure = None
                 finally:
-                    worker.loop.call_soon_threadsafe(worker.finish, message._outcome(failure))
+                    worker.loop.call_soon_threadsafe(worker.finish, message, failure)
         finally:
             if not sys.is_finalizing():  # the loop's thread has stopped by then
                 _wait(worker.close)
@@ -151,7 +194,7 @@ def _handle(worker: Worker, handler: _Handler) -> None:
             while message := _wait(worker.next):
                 with (
                     suppress(asyncio.CancelledError),
-                    settling(message, lambda outcome: worker.loop.call_soon_threadsafe(worker.finish, outcome)),
+                    settling(message, lambda ended: worker.loop.call_soon_threadsafe(worker.finish, ended)),
                 ):
                     if is_unfinished(result := handler(message)):
                         asyncio.run(completion(result, message, worker))
@@ -255,15 +298,34 @@ class BlockingSubjects(_Wrapper[Subjects]):
     describe = _blocking(Subjects.describe)
     purge = _blocking(Subjects.purge)
     delete = _blocking(Subjects.delete)
-
-    def list(self, prefix: str = "") -> Generator[SubjectDescription, None, None]:
-        """Yields the subjects that begin with a prefix, sorted by name."""
-        return _iterate(self._inner.list(prefix))
+    list = _iterating(Subjects.list)
 
 
 class BlockingGroups(_Wrapper[Groups]):
     """`Groups` for threads."""
 
     create = _blocking(Groups.create)
+    list = _iterating(Groups.list)
     describe = _blocking(Groups.describe)
+    update = _blocking(Groups.update)
+    pause = _blocking(Groups.pause)
+    resume = _blocking(Groups.resume)
+    seek = _blocking(Groups.seek)
+    seek_subject = _blocking(Groups.seek_subject)
     delete = _blocking(Groups.delete)
+    workers = _blocking(Groups.workers)
+    retries = _iterating(Groups.retries)
+    positions = _blocking(Groups.positions)
+    dead_letters = _iterating(Groups.dead_letters)
+    read_dead_letter = _blocking(Groups.read_dead_letter)
+    resend_dead_letter = _blocking(Groups.resend_dead_letter)
+    drop_dead_letter = _blocking(Groups.drop_dead_letter)
+
+
+class BlockingRetention(_Wrapper[Retention]):
+    """`Retention` for threads."""
+
+    set = _blocking(Retention.set)
+    dry_run = _blocking(Retention.dry_run)
+    list = _blocking(Retention.list)
+    delete = _blocking(Retention.delete)

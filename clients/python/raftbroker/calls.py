@@ -9,6 +9,7 @@ from typing import TypeVar
 
 from google.protobuf.message import Message
 
+from raftbroker.contract import admin_pb2 as admin
 from raftbroker.contract.broker_pb2 import MessageResponse
 from raftbroker.errors import BrokerError
 from raftbroker.message import Start
@@ -17,6 +18,16 @@ from raftbroker.options import Event
 from raftbroker.retries import Retries
 
 _Answer = TypeVar("_Answer", bound=Message)
+_PageRequest = (
+    admin.ListSubjectsRequest | admin.ListGroupsRequest | admin.ListRetriesRequest | admin.ListDeadLettersRequest
+)
+_Page = TypeVar(
+    "_Page",
+    admin.ListSubjectsResponse,
+    admin.ListGroupsResponse,
+    admin.ListRetriesResponse,
+    admin.ListDeadLettersResponse,
+)
 
 
 async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *, once: bool = False) -> _Answer:
@@ -43,6 +54,16 @@ async def call(nodes: Nodes, path: str, request: Message, kind: type[_Answer], *
         else:
             nodes.report(node, Event(method, node.address, 1, time.monotonic() - began))
             return answer
+
+
+async def pages(nodes: Nodes, path: str, request: _PageRequest, kind: type[_Page]) -> AsyncGenerator[_Page, None]:
+    """Yields the pages of a list."""
+    while True:
+        page = await call(nodes, path, request, kind)
+        yield page
+        if not page.next_page_token:
+            return
+        request.page_token = page.next_page_token
 
 
 async def batches(nodes: Nodes, subject: str, start: Start) -> AsyncGenerator[Sequence[MessageResponse], None]:

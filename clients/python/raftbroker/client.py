@@ -16,7 +16,9 @@ from raftbroker.message import Message, Reach, Start, messages_of
 from raftbroker.nodes import Nodes
 from raftbroker.options import ClientOptions, ConsumeOptions, PublishOptions, require_handler, require_known
 from raftbroker.publisher import Publisher
+from raftbroker.receive import Receive, ReceivedMessage
 from raftbroker.requests import Requests
+from raftbroker.retention import Retention
 from raftbroker.subjects import Subjects
 from raftbroker.worker import Worker, handle, messages
 
@@ -43,6 +45,7 @@ class Client:
         self._requests = Requests(options.get("inject"))
         self.subjects = Subjects(self._nodes)
         self.groups = Groups(self._nodes)
+        self.retention = Retention(self._nodes)
         self._workers: set[Worker] = set()
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -138,6 +141,9 @@ class Client:
         that is logged, the message is retried, and the worker continues. If it returns an awaitable or a future, the
         worker waits for that too. A generator would never run: its message is released, and TypeError is raised.
 
+        The worker renews the lease of a message until the handler returns or reaches `handler_timeout`. That needs the
+        event loop, so a handler must not block it. See `Delivery.is_lost` for when a handler must stop.
+
         SIGTERM, cancelling the handler form and closing the client drain the worker: it starts no further message, and
         ends when the others are settled. If its node fails, it keeps its messages and searches for another node without
         a time limit. It raises BrokerError if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at first, or
@@ -146,6 +152,13 @@ class Client:
         require_handler(handler, concurrency)
         start = partial(self._worker, group, concurrency, options)
         return messages(start) if handler is None else handle(start, handler)
+
+    async def receive(self, group: str, max_messages: int, wait_seconds: float) -> list[ReceivedMessage]:
+        """Returns 1 to 10,000 messages of a group, which the caller settles later. It returns soon after the first one
+        has arrived, or with none after the wait; at least 0.25 s. An ordered group gives one message of each subject.
+        Unlike `consume`, it does not renew their leases."""
+        received = await Receive(self._nodes, group, max_messages, wait_seconds).run()
+        return [ReceivedMessage._leased(leased, _settle=settle) for leased, settle in received]
 
     def _worker(self, group: str, concurrency: int, options: ConsumeOptions) -> Worker:
         worker = Worker(self._nodes, group, concurrency, options)

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Self
+from typing import Any, Self
 
-from raftbroker.contract.broker_pb2 import Lease, Settlement
+from raftbroker.batches import Run
+from raftbroker.contract.broker_pb2 import Lease, LeasedMessage, Settlement
 from raftbroker.message import Message
 
 _LONGEST_SECONDS = 366 * 24 * 3600
@@ -15,7 +16,21 @@ _REASON_CHARACTERS = 256
 
 
 @dataclass(frozen=True, slots=True)
-class Delivery(Message):
+class Attempt(Message):
+    """A message as a group hands it out."""
+
+    attempt: int
+    """1 in the first attempt. Each failed attempt adds 1."""
+    last_failure: str
+    """Why the previous attempt failed; empty in the first attempt."""
+
+    @classmethod
+    def _leased(cls, leased: LeasedMessage, **more: Any) -> Self:  # noqa: ANN401 (the fields of a subclass)
+        return cls.of(leased.message, attempt=leased.lease.attempt, last_failure=leased.last_failure, **more)
+
+
+@dataclass(frozen=True, slots=True)
+class Delivery(Attempt):
     """One attempt to process a message of a group. `retry`, `release` and `dead_letter` choose the outcome. The last
     choice is sent when the handler or the turn of the loop ends, even after an exception. Times are limited to 0 to 366
     days.
@@ -23,19 +38,15 @@ class Delivery(Message):
     Without such a choice, `with message:` acknowledges if its block ends without an exception, also with `break` or
     `return`. Otherwise it retries with the exception's text, and raises the exception again."""
 
-    attempt: int
-    """1 in the first attempt. Each retry and each expired lease adds 1."""
-    last_failure: str
-    """Why the previous attempt failed; empty in the first attempt."""
-    _lease: Lease = field(repr=False)
-    _holds: Callable[[Lease], bool] = field(repr=False)
-    _extend: Callable[[Settlement], object] = field(repr=False)
+    _run: Run = field(repr=False)
     _choices: list[Settlement] = field(repr=False, default_factory=list)
 
     @property
     def is_lost(self) -> bool:
-        """Whether the lease is known to be over, so that another worker may get the message."""
-        return not self._holds(self._lease)
+        """Whether the handler must stop, because another worker may get the message: the lease is lost, no node has
+        confirmed it in time, or the handler has reached its timeout. `Client` also cancels the handler's task. Stop
+        with an exception, because returning may acknowledge."""
+        return self._run.stopped
 
     def retry(self, reason: str, delay_seconds: float = 0) -> None:
         """Counts the attempt as failed. The message returns after the delay; 0: after the group's backoff. After its
@@ -50,16 +61,16 @@ class Delivery(Message):
         """Makes the message a dead letter, without further attempts."""
         self._choices.append(self._settlement(Settlement.DEAD_LETTER, 0, reason))
 
-    def extend(self, seconds: float = 0) -> None:
-        """Begins the lease again, without waiting for an answer; 0: the group's lease. The worker never does this by
-        itself, because the lease is the timeout for a handler that hangs."""
-        self._extend(self._settlement(Settlement.EXTEND, seconds))
-
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
-        self._choices.append(self._outcome(None if error is None else f"{type(error).__name__}: {error}"))
+        failure = None
+        if error is not None:
+            failure = type(error).__name__
+            with suppress(Exception):  # an exception without a text must still retry
+                failure += f": {error}"
+        self._choices.append(self._outcome(failure))
 
     def _outcome(self, failure: str | None = None) -> Settlement:
         """Returns the last choice, or else what follows from success or failure."""
@@ -68,8 +79,12 @@ class Delivery(Message):
         return self._settlement(Settlement.RETRY, 0, failure) if failure else self._settlement(Settlement.ACK, 0)
 
     def _settlement(self, action: Settlement.Action, seconds: float, reason: str = "") -> Settlement:
-        millis = math.ceil(1000 * min(max(seconds, 0), _LONGEST_SECONDS))
-        text = reason[:_REASON_CHARACTERS].encode(errors="replace").decode()  # protobuf refuses lone surrogates
-        if action == Settlement.EXTEND:
-            return Settlement(lease=self._lease, action=action, lease_millis=millis)
-        return Settlement(lease=self._lease, action=action, delay_millis=millis, reason=text)
+        return settlement_of(self._run.message.lease, action, seconds, reason)
+
+
+def settlement_of(lease: Lease, action: Settlement.Action, seconds: float, reason: str) -> Settlement:
+    millis = math.ceil(1000 * min(max(seconds, 0), _LONGEST_SECONDS))
+    text = reason[:_REASON_CHARACTERS].encode(errors="replace").decode()  # protobuf refuses lone surrogates
+    if action == Settlement.EXTEND:
+        return Settlement(lease=lease, action=action, lease_millis=millis)
+    return Settlement(lease=lease, action=action, delay_millis=millis, reason=text)

@@ -2,32 +2,115 @@
 
 from __future__ import annotations
 
-from raftbroker.calls import call
+from collections.abc import AsyncGenerator, Sequence
+
+from raftbroker.calls import call, pages
 from raftbroker.contract import admin_pb2 as admin
-from raftbroker.contract.admin_pb2 import GroupDescription, GroupSettings, GroupStart
+from raftbroker.contract.admin_pb2 import (
+    DeadLetter,
+    GroupDescription,
+    GroupSettings,
+    GroupStart,
+    Position,
+    Retry,
+    WorkerDescription,
+)
 from raftbroker.nodes import Nodes
 
 _ADMIN = "/broker.admin.Admin/"
 
 
 class Groups:
-    """Administers groups. A group that does not exist gives the reason GROUP_NOT_FOUND."""
+    """Administers groups and their dead letters. One that does not exist gives the reason GROUP_NOT_FOUND or
+    DEAD_LETTER_NOT_FOUND."""
 
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
 
     async def create(self, group: str, settings: GroupSettings, start: GroupStart | None = None) -> GroupDescription:
-        """Creates a group; without a start, at the earliest messages of its subjects. Fails with GROUP_EXISTS only if
-        it exists with other settings."""
+        """Creates a group; without a start, at the earliest messages of its subjects. Keeps an existing group as it
+        is, and fails with GROUP_EXISTS if that has other subjects, another order or another fairness depth."""
         request = admin.CreateGroupRequest(name=group, settings=settings, start=start)
         return await call(self._nodes, _ADMIN + "CreateGroup", request, GroupDescription)
 
+    async def list(self) -> AsyncGenerator[GroupDescription, None]:
+        """Yields the groups, sorted by name. It reads a page at a time."""
+        request = admin.ListGroupsRequest()
+        async for page in pages(self._nodes, _ADMIN + "ListGroups", request, admin.ListGroupsResponse):
+            for group in page.groups:
+                yield group
+
     async def describe(self, group: str) -> GroupDescription:
-        """Describes a group, and counts its backlog."""
+        """Describes a group, with its backlog."""
         request = admin.DescribeGroupRequest(name=group)
         return await call(self._nodes, _ADMIN + "DescribeGroup", request, GroupDescription)
+
+    async def update(self, group: str, settings: GroupSettings) -> GroupDescription:
+        """Changes the settings that are set."""
+        request = admin.UpdateGroupRequest(name=group, settings=settings)
+        return await call(self._nodes, _ADMIN + "UpdateGroup", request, GroupDescription)
+
+    async def pause(self, group: str) -> GroupDescription:
+        """Stops deliveries. Workers can still settle what they hold."""
+        return await self.update(group, GroupSettings(paused=True))
+
+    async def resume(self, group: str) -> GroupDescription:
+        """Ends a pause."""
+        return await self.update(group, GroupSettings(paused=False))
+
+    async def seek(self, group: str, start: GroupStart) -> GroupDescription:
+        """Moves all subjects of a group. Workers lose their leases."""
+        return await self._seek(admin.SeekGroupRequest(name=group, start=start))
+
+    async def seek_subject(self, group: str, subject: str, id: int) -> GroupDescription:
+        """Moves one subject of a group, so that `id` is delivered next."""
+        return await self._seek(admin.SeekGroupRequest(name=group, message=admin.SubjectId(subject=subject, id=id)))
+
+    async def _seek(self, request: admin.SeekGroupRequest) -> GroupDescription:
+        # A second seek would deliver messages again that were settled in between.
+        return await call(self._nodes, _ADMIN + "SeekGroup", request, GroupDescription, once=True)
 
     async def delete(self, group: str) -> None:
         """Deletes a group with its dead letters, and ends its workers. The subjects keep their messages."""
         request = admin.DeleteGroupRequest(name=group)
         await call(self._nodes, _ADMIN + "DeleteGroup", request, admin.DeleteGroupResponse, once=True)
+
+    async def workers(self, group: str) -> Sequence[WorkerDescription]:
+        """Returns the workers, sorted by name, with the messages that they hold."""
+        request = admin.ListWorkersRequest(group=group)
+        return (await call(self._nodes, _ADMIN + "ListWorkers", request, admin.ListWorkersResponse)).workers
+
+    async def retries(self, group: str) -> AsyncGenerator[Retry, None]:
+        """Yields the messages that will be tried again, by subject and id. It reads a page at a time."""
+        request = admin.ListRetriesRequest(group=group)
+        async for page in pages(self._nodes, _ADMIN + "ListRetries", request, admin.ListRetriesResponse):
+            for retry in page.retries:
+                yield retry
+
+    async def positions(self, subject: str) -> Sequence[Position]:
+        """Returns how far each group has come in a subject, sorted by group."""
+        request = admin.ListPositionsRequest(subject=subject)
+        return (await call(self._nodes, _ADMIN + "ListPositions", request, admin.ListPositionsResponse)).positions
+
+    async def dead_letters(self, group: str) -> AsyncGenerator[DeadLetter, None]:
+        """Yields the dead letters without bodies, by subject and id. It reads a page at a time."""
+        request = admin.ListDeadLettersRequest(group=group)
+        async for page in pages(self._nodes, _ADMIN + "ListDeadLetters", request, admin.ListDeadLettersResponse):
+            for letter in page.dead_letters:
+                yield letter
+
+    async def read_dead_letter(self, group: str, subject: str, id: int) -> DeadLetter:
+        """Returns a dead letter with its body and headers."""
+        request = admin.DeadLetterRequest(group=group, subject=subject, id=id)
+        return await call(self._nodes, _ADMIN + "ReadDeadLetter", request, DeadLetter)
+
+    async def resend_dead_letter(self, group: str, subject: str, id: int) -> int:
+        """Delivers a dead letter to its group again, and removes it. Returns the id that the message gets."""
+        request = admin.DeadLetterRequest(group=group, subject=subject, id=id)
+        kind = admin.ResendDeadLetterResponse
+        return (await call(self._nodes, _ADMIN + "ResendDeadLetter", request, kind, once=True)).id
+
+    async def drop_dead_letter(self, group: str, subject: str, id: int) -> None:
+        """Removes a dead letter."""
+        request = admin.DeadLetterRequest(group=group, subject=subject, id=id)
+        await call(self._nodes, _ADMIN + "DropDeadLetter", request, admin.DropDeadLetterResponse, once=True)

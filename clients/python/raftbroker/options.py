@@ -69,6 +69,9 @@ class PublishOptions(TypedDict, total=False):
 class ConsumeOptions(TypedDict, total=False):
     on_status: Callable[[GroupStatus], None]
     """Receives the group's backlog, and why the worker is idle, at least every 2 s. It must not block."""
+    handler_timeout: float
+    """Seconds that a handler, or a turn of the loop, may take; default 3,600. After that, it is asked to stop, and the
+    attempt has failed."""
     drain_timeout: float
     """Seconds that running handlers may take after the worker has begun to drain; default 30."""
     drain_on_sigterm: bool

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator
 
-from raftbroker.calls import call
+from raftbroker.calls import call, pages
 from raftbroker.contract import admin_pb2 as admin
 from raftbroker.contract.admin_pb2 import SubjectDescription, SubjectSettings
 from raftbroker.nodes import Nodes
@@ -36,13 +36,9 @@ class Subjects:
     async def list(self, prefix: str = "") -> AsyncGenerator[SubjectDescription, None]:
         """Yields the subjects that begin with a prefix, sorted by name. It reads a page at a time."""
         request = admin.ListSubjectsRequest(prefix=prefix)
-        while True:
-            page = await call(self._nodes, _ADMIN + "ListSubjects", request, admin.ListSubjectsResponse)
+        async for page in pages(self._nodes, _ADMIN + "ListSubjects", request, admin.ListSubjectsResponse):
             for subject in page.subjects:
                 yield subject
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
 
     async def purge(self, subject: str, up_to_id: int = 0) -> int:
         """Removes the messages up to an id, or all with 0. Returns the lowest id that may still have a message."""

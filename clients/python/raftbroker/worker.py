@@ -24,6 +24,7 @@ from raftbroker.nodes import Nodes
 from raftbroker.options import ConsumeOptions, Event, require_known
 from raftbroker.retries import LONGEST_PAUSE, Retries
 from raftbroker.sigterm import on_sigterm
+from raftbroker.warnings import Warnings
 
 LEFT_EARLY = "the loop was left with an exception or a break"
 """A generator cannot tell the two apart, and an exception must never acknowledge."""
@@ -35,7 +36,16 @@ _FATAL = {
     grpc.StatusCode.UNAUTHENTICATED,
 }
 
+_URGENT_PAUSE = 0.25
+"""The longest pause between two streams while the worker has messages to lose."""
+
 _Stream = grpc.aio.StreamStreamCall[broker.ConsumeRequest, broker.ConsumeResponse]
+
+
+def identity(group: str, concurrency: int) -> broker.Worker:
+    """Returns how this process introduces itself to a group, with a new session."""
+    name = f"{socket.gethostname()[:100]}:{os.getpid()}"
+    return broker.Worker(group=group, name=name, concurrency=concurrency, session=secrets.randbits(64) | 1)
 
 
 class Worker:
@@ -49,20 +59,19 @@ class Worker:
         self._drain_timeout = options.get("drain_timeout", 30.0)
         if self._drain_timeout <= 0:
             raise ValueError(f"drain_timeout is {self._drain_timeout}; it must be above 0")
+        if (handler_timeout := options.get("handler_timeout", 3600.0)) <= 0:
+            raise ValueError(f"handler_timeout is {handler_timeout}; it must be above 0")
         self.loop = asyncio.get_running_loop()
         self.concurrency = concurrency
         self._nodes = nodes
         self._options = options
-        self._self = broker.Worker(
-            group=group,
-            name=f"{socket.gethostname()[:100]}:{os.getpid()}",
-            concurrency=concurrency,
-            session=secrets.randbits(64) | 1,
-        )
-        self._batches = Batches()
-        self._handling = 0
-        # Whether any stream has had a frame, and whether the current one has.
-        self._accepted = self._connected = False
+        self._self = identity(group, concurrency)
+        self._self.reports_start = True
+        self._batches = Batches(concurrency, handler_timeout, Warnings(group))
+        # Whether any stream has had a frame.
+        self._accepted = False
+        # Limits the wait for the next frame.
+        self._silence: asyncio.Timeout | None = None
         # Whether the current stream is half-closed.
         self._left = False
         # The callers of `next` that wait.
@@ -71,34 +80,26 @@ class Worker:
         self._deadline: asyncio.Timeout | None = None
         self._mistake: Exception | None = None
         self.task = asyncio.create_task(self._run())
-        self.task.add_done_callback(lambda _: self._wake(concurrency))
+        self.task.add_done_callback(self._ended)
+        # The only timer for leases, so that a fast handler pays for none.
+        self._timer = self.loop.call_soon(self._tick)
 
     def draining_on_sigterm(self) -> AbstractContextManager[None]:
         drain = partial(self.loop.call_soon_threadsafe, self.drain)
         return on_sigterm(drain, self._options.get("drain_on_sigterm", True))
 
-    async def next(self) -> Delivery | None:
-        """Waits for a message that may start; returns None if no more will."""
+    async def next(self, signal: Callable[[], object] | None = None) -> Delivery | None:
+        """Waits for a message that may start; returns None if no more will. `signal` stops its handler."""
         await asyncio.sleep(0)  # the stream must get its turn, even if the handler never waits
         while not (self._batches.draining or self.task.done()):
-            if self._connected and self._batches.waiting:
-                self._handling += 1
-                leased = self._batches.start()
-                return Delivery.of(
-                    leased.message,
-                    attempt=leased.lease.attempt,
-                    last_failure=leased.last_failure,
-                    _lease=leased.lease,
-                    _holds=lambda lease: not self.task.done() and self._batches.holds(lease),
-                    _extend=lambda extension: self.loop.call_soon_threadsafe(self._extend, extension),
-                )
+            if run := self._batches.start(self.loop.time(), signal):
+                return Delivery._leased(run.message, _run=run)
             self._idle.append(self.loop.create_future())
             await self._idle[-1]
         return None
 
-    def finish(self, settlement: broker.Settlement) -> None:
-        self._handling -= 1
-        self._batches.finish(settlement)
+    def finish(self, message: Delivery, failure: str | None = None) -> None:
+        self._batches.finish(message._run, message._outcome(failure), self.loop.time())
         self._to_write.set()
 
     def drain(self) -> None:
@@ -128,9 +129,18 @@ class Worker:
             if not (caller := self._idle.pop()).cancelled():
                 caller.set_result(None)
 
-    def _extend(self, extension: broker.Settlement) -> None:
-        self._batches.extend(extension)
+    def _tick(self) -> None:
+        self._timer = self.loop.call_later(self._batches.tick_seconds, self._tick)
+        now = self.loop.time()
+        self._batches.tick(now)
         self._to_write.set()
+        if self._silence and not self._silence.expired() and self._batches.must_move(now):
+            self._silence.reschedule(now)
+
+    def _ended(self, _: object) -> None:
+        self._timer.cancel()
+        self._batches.stop()
+        self._wake(self.concurrency)
 
     async def _run(self) -> None:
         try:
@@ -150,46 +160,48 @@ class Worker:
                     return await self._consume_at(node, min(retries.allowance(), self._nodes.timeout))
             except BrokerError as failure:
                 self._nodes.report(node, Event("Consume", node.address, error=failure))
-                if self._connected:
-                    self._connected, retries = False, Retries(self._nodes)
+                if self._batches.connected:
+                    self._batches.connected, retries = False, Retries(self._nodes)
                 pause = retries.pause_after(failure)
                 if not failure.is_transient:
                     self._nodes.leave(node)
                     pause = LONGEST_PAUSE
                 if failure.code in _FATAL or retries.is_hopeless or (not self._accepted and pause >= retries.left):
                     raise
-                await asyncio.sleep(pause)
+                await asyncio.sleep(min(pause, _URGENT_PAUSE) if self._batches.is_urgent(self.loop.time()) else pause)
 
     async def _consume_at(self, node: Node, seconds: float) -> None:
         """Works at one node, whose first frame must arrive within `seconds`. Returns when the worker has drained."""
-        first = broker.ConsumeRequest(worker=self._self)
-        first.worker.held.extend(self._batches.resume())
+        held = self._batches.resume(self.loop.time())
+        first = self._batches.next_frame()
+        first.worker.CopyFrom(self._self)
+        first.worker.held.extend(held)
         self._self.reconnects += 1
         self._left = False
         stream = node.broker.Consume(metadata=node.metadata())
         writer = asyncio.create_task(self._write(stream, first))
         try:
             while True:
-                async with asyncio.timeout(self._nodes.silence if self._connected else seconds):
+                async with asyncio.timeout(seconds) as self._silence:
                     frame = await stream.read()
+                self._silence, seconds = None, self._nodes.silence
                 if frame is grpc.aio.EOF:
                     break
                 self._receive(frame, node)
             if not self._left or await stream.code() is not grpc.StatusCode.OK:
                 raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
         finally:
+            self._silence = None
             stream.cancel()
             writer.cancel()
             # Ignore its exception: if the stream breaks, the reader gets the reason.
             await asyncio.gather(writer, return_exceptions=True)
 
     async def _write(self, stream: _Stream, first: broker.ConsumeRequest) -> None:
-        first.drain = drained = self._batches.draining
         await stream.write(first)
-        while self._batches.unsent or self._handling or not self._batches.draining:
-            if self._batches.unsent or drained != self._batches.draining:
-                drained = self._batches.draining
-                await stream.write(broker.ConsumeRequest(settlements=self._batches.next_frame(), drain=drained))
+        while self._batches.has_unsent or self._batches.running or not self._batches.draining:
+            if self._batches.has_unsent:
+                await stream.write(self._batches.next_frame())
             else:
                 self._to_write.clear()
                 await self._to_write.wait()
@@ -197,17 +209,17 @@ class Worker:
         await stream.done_writing()
 
     def _receive(self, frame: broker.ConsumeResponse, node: Node) -> None:
-        for batch in frame.batches:
-            self._batches.add(batch)
-        for token in frame.lost:
-            self._batches.lose(token)
+        tick_seconds = self._batches.tick_seconds
+        self._batches.receive(frame, self.loop.time())
+        if self._batches.tick_seconds != tick_seconds:
+            self._timer.cancel()
+            self._tick()
         for result in frame.results:
-            self._batches.answer(result)
             if result.HasField("error"):
                 refusal = BrokerError.refusal(result.error, node.address)
                 self._nodes.report(node, Event("Settle", node.address, error=refusal))
         self._wake(len(self._batches.waiting))
-        self._accepted = self._connected = True
+        self._accepted = True
         self._to_write.set()
         self._nodes.report(node, Event("Consume", node.address, sum(len(batch.messages) for batch in frame.batches)))
         if frame.HasField("status") and (on_status := self._options.get("on_status")):
@@ -228,7 +240,7 @@ async def messages(start: Callable[[], Worker]) -> AsyncGenerator[Delivery, None
                     yield message
                     failure = None
                 finally:
-                    worker.finish(message._outcome(failure))
+                    worker.finish(message, failure)
         finally:
             await worker.close()
 
@@ -238,10 +250,14 @@ async def handle(start: Callable[[], Worker], handler: Callable[[Delivery], Awai
     worker = start()
 
     async def work() -> None:
-        while message := await worker.next():
-            # Something that the handler awaits may be cancelled. That retries the message, and must not end this task.
+        task = asyncio.current_task()
+        assert task
+        while message := await worker.next(task.cancel):
+            # The handler, or something that it awaits, may be cancelled. That must not end this task.
             with suppress(asyncio.CancelledError), settling(message, worker.finish):
                 await completion(handler(message), message, worker)
+            if message.is_lost:
+                task.uncancel()
 
     tasks = [asyncio.create_task(work()) for _ in range(worker.concurrency)]
     with worker.draining_on_sigterm():
@@ -276,13 +292,14 @@ async def completion(result: object, message: Delivery, worker: Worker) -> None:
 
 
 @contextmanager
-def settling(message: Delivery, finish: Callable[[broker.Settlement], object]) -> Iterator[None]:
+def settling(message: Delivery, finish: Callable[[Delivery], object]) -> Iterator[None]:
     """Settles a message after its handler. An exception retries the message and is logged; the worker continues."""
     try:
         with message:
             yield
     except Exception:
-        text = "the handler failed: subject=%s id=%d attempt=%d"
-        logging.getLogger("raftbroker").warning(text, message.subject, message.id, message.attempt, exc_info=True)
+        if not message.is_lost:
+            text = "the handler failed: subject=%s id=%d attempt=%d"
+            logging.getLogger("raftbroker").warning(text, message.subject, message.id, message.attempt, exc_info=True)
     finally:
-        finish(message._outcome())
+        finish(message)

@@ -1,0 +1,162 @@
+"""Receiving messages of a group now, to settle them later."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import time
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import grpc
+
+from raftbroker.calls import call
+from raftbroker.contract import broker_pb2 as broker
+from raftbroker.contract.broker_pb2 import Settlement
+from raftbroker.delivery import Attempt, settlement_of
+from raftbroker.errors import BrokerError
+from raftbroker.node import Node
+from raftbroker.nodes import Nodes
+from raftbroker.options import Event
+from raftbroker.retries import ATTEMPT_TIMEOUT, Retries
+from raftbroker.worker import identity
+
+_SHORTEST_WAIT = 0.25
+"""A grant needs a commit, so a shorter wait could miss messages that are ready."""
+
+_LINGER = 0.05
+"""How long the first message waits for others."""
+
+
+@dataclass(frozen=True, slots=True)
+class Settler:
+    """Settles one message."""
+
+    nodes: Nodes
+    group: str
+    lease: broker.Lease
+
+    async def __call__(self, action: Settlement.Action, seconds: float = 0, reason: str = "") -> None:
+        settlement = settlement_of(self.lease, action, seconds, reason)
+        request = broker.SettleRequest(group=self.group, settlements=[settlement])
+        result = (await call(self.nodes, "/broker.Broker/Settle", request, broker.SettleResponse)).results[0]
+        if result.HasField("error"):
+            raise BrokerError.refusal(result.error, self.nodes.current.address)
+
+
+@dataclass(frozen=True, slots=True)
+class ReceivedMessage(Attempt):
+    """A message from `Client.receive`. Settle or extend it within the group's lease. Each method returns when a
+    majority has the settlement on disk. It fails with LEASE_LOST if the lease is over; after a node's failure, the
+    call's own first attempt may have ended it. Times are limited to 0 to 366 days."""
+
+    _settle: Settler = field(repr=False)
+
+    async def ack(self) -> None:
+        """Acknowledges the message. The group never delivers it again."""
+        await self._settle(Settlement.ACK)
+
+    async def retry(self, reason: str, delay_seconds: float = 0) -> None:
+        """Counts the attempt as failed. The message returns after the delay; 0: after the group's backoff."""
+        await self._settle(Settlement.RETRY, delay_seconds, reason)
+
+    async def release(self, delay_seconds: float = 0) -> None:
+        """Returns the message to the group after the delay, without counting an attempt."""
+        await self._settle(Settlement.RELEASE, delay_seconds)
+
+    async def dead_letter(self, reason: str) -> None:
+        """Makes the message a dead letter, without further attempts."""
+        await self._settle(Settlement.DEAD_LETTER, 0, reason)
+
+    async def extend(self, seconds: float = 0) -> None:
+        """Begins the lease again, for this long; 0: for the group's lease."""
+        await self._settle(Settlement.EXTEND, seconds)
+
+
+class Receive:
+    """One call of `receive`. It has a session of its own, so that it can release messages without touching those of
+    other calls."""
+
+    def __init__(self, nodes: Nodes, group: str, max_messages: int, wait_seconds: float) -> None:
+        if max_messages < 1:
+            raise ValueError(f"max_messages is {max_messages}; the minimum is 1")
+        self._nodes = nodes
+        self._self = identity(group, max_messages)
+        self._wait = max(wait_seconds, _SHORTEST_WAIT)
+        self._messages: list[broker.LeasedMessage] = []
+        self._retries = Retries(nodes)
+        # The wait counts from the first frame.
+        self._accepted = False
+        self._end_at = math.inf
+
+    async def run(self) -> list[tuple[broker.LeasedMessage, Settler]]:
+        try:
+            await self._search()
+        except asyncio.CancelledError:
+            self._messages.clear()
+            raise
+        finally:
+            if self._accepted and len(self._messages) < self._self.concurrency:
+                with suppress(BrokerError):  # their leases then expire
+                    await self._release_unread(self._nodes.current)
+        return [(leased, Settler(self._nodes, self._self.group, leased.lease)) for leased in self._messages]
+
+    async def _search(self) -> None:
+        while True:
+            node = self._nodes.current
+            try:
+                with node.attempt():
+                    return await self._receive_at(node)
+            except BrokerError as failure:
+                self._nodes.report(node, Event("Receive", node.address, error=failure))
+                if self._messages:
+                    return
+                await self._retries.wait(failure)
+            finally:
+                self._self.reconnects += 1
+
+    async def _receive_at(self, node: Node) -> None:
+        limit = min(self._retries.allowance(), self._retries.left)
+        stream = node.broker.Receive(self._self, metadata=node.metadata())
+        try:
+            while len(self._messages) < self._self.concurrency:
+                left = self._end_at - time.monotonic()
+                try:
+                    async with asyncio.timeout(min(limit, left)):
+                        frame = await stream.read()
+                except TimeoutError:
+                    if left <= limit:
+                        return
+                    raise
+                if frame is grpc.aio.EOF:
+                    raise BrokerError(node.address, grpc.StatusCode.UNAVAILABLE, "the node ended the stream")
+                self._nodes.report(node, Event("Receive", node.address, len(frame.batches)))
+                self._take(frame)
+                limit = self._nodes.silence
+        finally:
+            stream.cancel()
+
+    def _take(self, frame: broker.ConsumeResponse) -> None:
+        if frame.batches and not self._messages:
+            self._end_at = time.monotonic() + _LINGER
+        elif not self._accepted:
+            self._end_at = time.monotonic() + self._wait
+        self._accepted, self._retries = True, Retries(self._nodes)
+        self._messages += [leased for batch in frame.batches for leased in batch.messages]
+
+    async def _release_unread(self, node: Node) -> None:
+        """Releases the messages that were on their way when the call ended. A new stream of the session does that. It
+        must receive nothing itself: so it is full, or it drains and leaves."""
+        self._self.held.extend(leased.lease for leased in self._messages)
+        self._self.concurrency = len(self._messages)
+        with node.attempt():
+            if self._messages:
+                stream = node.broker.Receive(self._self, timeout=ATTEMPT_TIMEOUT, metadata=node.metadata())
+                try:
+                    await stream.read()
+                finally:
+                    stream.cancel()
+            else:
+                leave = [broker.ConsumeRequest(worker=self._self, drain=True)]
+                async for _ in node.broker.Consume(iter(leave), timeout=ATTEMPT_TIMEOUT, metadata=node.metadata()):
+                    pass

@@ -1,0 +1,38 @@
+"""Warnings about the messages that a worker had to give up."""
+
+from __future__ import annotations
+
+import logging
+import math
+
+from raftbroker.contract.broker_pb2 import Lease
+
+TIMED_OUT = "the handler reached its timeout, so the attempt failed; make the handler faster, or raise handler_timeout"
+LOST = (
+    "the lease is lost, so the message may be processed again; look for pauses of this process or its network, or"
+    " raise the group's lease"
+)
+CUT_OFF = "no node confirmed the lease in time, so the handler must stop; check the network and the cluster"
+
+_LINES_PER_WINDOW = 10
+_WINDOW_SECONDS = 10.0
+
+
+class Warnings:
+    """Thousands may be lost at once, so it limits its lines; the next line counts those that were left out."""
+
+    def __init__(self, group: str) -> None:
+        self._group = group
+        self._window_began = -math.inf
+        self._lines = self._suppressed = 0
+
+    def add(self, problem: str, lease: Lease, now: float) -> None:
+        if now - self._window_began >= _WINDOW_SECONDS:
+            self._window_began, self._lines = now, 0
+        if self._lines == _LINES_PER_WINDOW:
+            self._suppressed += 1
+            return
+        more = f" suppressed={self._suppressed}" if self._suppressed else ""
+        self._lines, self._suppressed = self._lines + 1, 0
+        text = problem + ": group=%s subject=%s id=%d%s"
+        logging.getLogger("raftbroker").warning(text, self._group, lease.subject, lease.id, more)
