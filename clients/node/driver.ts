@@ -8,6 +8,7 @@ import {
   Client,
   type Delivery,
   type Message,
+  type ReceivedMessage,
   type Start,
   type SubjectDescription,
 } from "raftbroker";
@@ -15,6 +16,8 @@ import {
 let client: Client;
 let trace = {};
 let released = false;
+let received: ReceivedMessage[];
+let free = () => {};
 let subscription: AsyncGenerator<Message, void>;
 
 function say(...words: unknown[]): void {
@@ -53,14 +56,28 @@ async function handle(group: string, message: Delivery): Promise<void> {
     released ? message.retry("later", 1) : message.release();
     released = true;
   } else if (body === "hold") {
-    message.extend(60_000);
     await first(group, "earliest");
   } else if (body === "close") {
     void client.close();
     await first(group, "earliest");
   } else if (body === "hang" && message.attempt === 1) {
     await once(message.signal, "abort");
+    throw message.signal.reason;
+  } else if (body === "stuck") {
+    await once(message.signal, "abort");
+    say("stopped", message.signal.aborted);
+    await new Promise<void>((resolve) => (free = resolve));
+  } else if (body === "free") {
+    free();
   }
+}
+
+async function listed<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all = [];
+  for await (const item of items) {
+    all.push(item);
+  }
+  return all;
 }
 
 const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
@@ -149,13 +166,7 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   create: (name, max) => client.subjects.create(name, { maxMessages: BigInt(max) }).then(described),
   update: (name, max) => client.subjects.update(name, { maxMessages: BigInt(max) }).then(described),
   describe: (subject) => client.subjects.describe(subject).then(described),
-  async list(prefix) {
-    const names = [];
-    for await (const { subject } of client.subjects.list(prefix)) {
-      names.push(subject);
-    }
-    return names;
-  },
+  list: async (prefix) => (await listed(client.subjects.list(prefix))).map((s) => s.subject),
   purge: (subject, id) => client.subjects.purge(subject, Number(id)),
   delete: (subject) => client.subjects.delete(subject),
   async append(subject, lastId, millis) {
@@ -177,10 +188,59 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   group: async (name, pattern) => (await client.groups.create(name, { subjects: [pattern] })).name,
   backlog: async (group) => (await client.groups.describe(group)).backlog,
   ungroup: (group) => client.groups.delete(group),
-  consume: (group, concurrency, drainMillis) =>
+  async receive(group, max, millis) {
+    received = await client.receive(group, Number(max), Number(millis));
+    return received.map((m) => `${m.id} ${m.text()} ${m.attempt}${m.lastFailure}`);
+  },
+  settle(index, action) {
+    const message = received[Number(index)];
+    const actions: Record<string, () => Promise<void>> = {
+      ack: () => message.ack(),
+      retry: () => message.retry("later", 1),
+      release: () => message.release(),
+      extend: () => message.extend(60_000),
+      "dead-letter": () => message.deadLetter("hopeless"),
+    };
+    return actions[action]();
+  },
+  async inspect(group, subject) {
+    const { groups } = client;
+    return [
+      (await listed(groups.list())).some(({ name }) => name === group),
+      (await groups.workers(group)).reduce((sum, { inFlight }) => sum + inFlight, 0n),
+      (await listed(groups.retries(group))).map(({ lastFailure }) => lastFailure),
+      (await groups.positions(subject))[0].nextId,
+    ].join(" ");
+  },
+  async repair(group, subject) {
+    const { groups } = client;
+    const results = [
+      (await groups.pause(group)).settings?.paused,
+      (await groups.update(group, { maxAttempts: 7 })).settings?.maxAttempts,
+      (await listed(groups.deadLetters(group))).map(({ id }) => id),
+      new TextDecoder().decode((await groups.readDeadLetter(group, subject, 1)).body),
+      await groups.resendDeadLetter(group, subject, 1),
+    ];
+    await groups.dropDeadLetter(group, subject, 2);
+    await groups.seek(group, "now");
+    await groups.seekSubject(group, subject, 2);
+    return [...results, (await groups.resume(group)).settings?.paused].join(" ");
+  },
+  async retain(subjects) {
+    const { retention } = client;
+    const policy = { subjects, limits: { maxMessages: 1n } };
+    const { removedMessages } = await retention.dryRun(policy);
+    const before = (await retention.list()).length;
+    await retention.set(policy);
+    const added = (await retention.list()).length - before;
+    await retention.delete(subjects);
+    return `${removedMessages} ${added} ${(await retention.list()).length - before}`;
+  },
+  consume: (group, concurrency, drainMillis, handlerMillis) =>
     client.consume(group, (message) => handle(group, message), {
       concurrency: Number(concurrency),
       drainTimeoutMillis: Number(drainMillis),
+      handlerTimeoutMillis: Number(handlerMillis),
       onStatus: (status) => say("idle", status.idleBecause),
     }),
 };

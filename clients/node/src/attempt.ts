@@ -19,6 +19,7 @@ export class Attempt {
   private readonly began = performance.now();
   private timer: ReturnType<typeof setTimeout> | undefined;
   readonly cancel = () => this.abort(Code.Canceled, "the client is closed");
+  readonly expire = () => this.abort(Code.DeadlineExceeded, "no answer in time");
 
   constructor(
     private readonly nodes: Nodes,
@@ -38,10 +39,7 @@ export class Attempt {
   limit(millis: number | undefined): void {
     clearTimeout(this.timer);
     if (millis !== undefined) {
-      this.timer = setTimeout(
-        () => this.abort(Code.DeadlineExceeded, "no answer in time"),
-        Math.max(0, millis),
-      );
+      this.timer = setTimeout(this.expire, Math.max(0, millis));
     }
   }
 

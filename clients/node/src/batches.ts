@@ -1,134 +1,325 @@
 import {
   Settlement_Action as Action,
+  type Batch,
+  type ConsumeResponse,
   type Lease,
   type LeasedMessage,
-  type Batch,
   type Settlement,
   type SettleResult,
 } from "./contract/broker_pb.js";
 import { settlementOf } from "./delivery.js";
+import { CUT_OFF, LOST, TIMED_OUT, type Warnings } from "./warnings.js";
 
 /** Fits the largest request of a node, even with the longest subjects and reasons. */
 const FRAME_SETTLEMENTS = 1_000;
 
+const LONGEST_TICK_MILLIS = 250;
+
+/** How long before its deadline a worker tries other nodes, and for how long each. */
+const MOVE_BEFORE_MILLIS = 3_000;
+const MOVE_ATTEMPT_MILLIS = 2_000;
+
+interface Unanswered {
+  readonly settlement: Settlement;
+  sends: number;
+}
+
+/** One call of the handler. It is stuck if it continues after its message was settled. */
+export interface Run {
+  readonly message: LeasedMessage;
+  readonly batch: Held;
+  readonly startedAt: number;
+  readonly stop: AbortController;
+}
+
 interface Held {
   left: LeasedMessage[];
   /** By id, in their order. */
-  readonly unanswered: Map<bigint, Settlement>;
-  readonly lost: AbortController;
-  inProgress?: Lease | undefined;
-  /** Of the message in progress. It has no result, so each new stream repeats it. */
-  extension?: Settlement | undefined;
+  readonly unanswered: Map<bigint, Unanswered>;
+  readonly leaseMillis: number;
+  renewedAt: number;
+  lost: boolean;
+  run?: Run | undefined;
+  /** Its runs share this until it aborts, because a new one costs more than a fast handler. */
+  stop?: AbortController;
+}
+
+/** Returns the lease of the message that is in progress, or next. */
+function currentOf({ lost, run, left }: Held): Lease | undefined {
+  return lost ? undefined : (run?.message ?? left[0])?.lease;
+}
+
+/** Repeated settlements do not count: on a slow link, their results may wait behind a large message on every new stream. */
+function isAtRisk(batch: Held): boolean {
+  return (
+    currentOf(batch) !== undefined ||
+    (!batch.lost && [...batch.unanswered.values()].some(({ sends }) => sends <= 1))
+  );
 }
 
 /**
- * The batches of a worker, from their arrival to the result of their last settlement. Decides which message may start, and which
- * settlements must be sent.
+ * The batches of a worker, from their arrival to the result of their last settlement. Decides which message may start, which
+ * handler must stop, and what must be sent. Times are milliseconds of a monotonic clock.
  */
 export class Batches {
   draining = false;
+  /** Handlers that run, without stuck ones. */
+  running = 0;
+  /** How often `tick` must be called. It only ever falls. */
+  tickMillis = LONGEST_TICK_MILLIS;
   private readonly byToken = new Map<bigint, Held>();
-  /** The batches that have messages left, and none in progress. */
+  /** The batches whose next message only needs a handler. */
   private readonly waiting = new Set<Held>();
-  private unsent: Settlement[] = [];
+  private unsent: Unanswered[] = [];
+  private stuck = 0;
+  /** After this time, another worker may get the batches. */
+  private deadline = Infinity;
+
+  // Of the current stream.
+  connected = false;
+  private openedAt = 0;
+  private sentStuck = 0;
+  private sentDrain = false;
+
+  /** @param reports whether the worker reports starts and stuck handlers. If not, a stuck handler takes no slot. */
+  constructor(
+    private readonly concurrency: number,
+    private readonly handlerTimeoutMillis: number,
+    readonly reports: boolean,
+    private readonly warnings: Warnings,
+  ) {}
 
   /** Whether the worker drains, and every message has a result or was dropped. */
   get isDrained(): boolean {
     return this.draining && this.byToken.size === 0;
   }
 
-  add({ messages }: Batch): void {
-    const batch = { left: [...messages], unanswered: new Map(), lost: new AbortController() };
-    this.byToken.set(messages[0]!.lease!.token, batch);
-    this.queue(batch);
+  /** Takes a frame, except for its results. */
+  receive({ heldMillis, batches, lost }: ConsumeResponse, now: number): void {
+    this.connected = true;
+    if (heldMillis > 0n) {
+      this.deadline = now + Number(heldMillis);
+    }
+    batches.forEach((arrived) => this.add(arrived, now));
+    lost.flatMap((token) => this.byToken.get(token) ?? []).forEach((held) => this.lose(held, now));
   }
 
-  /** Starts no further message of a batch. One more settlement frees its slot at the node. */
-  lose(token: bigint): void {
-    const batch = this.byToken.get(token);
-    if (batch !== undefined) {
-      if (this.waiting.delete(batch)) {
-        this.release(batch);
-      }
-      batch.left = [];
-      batch.lost.abort(new Error("the lease is lost"));
+  private add({ messages, leaseMillis, alone }: Batch, now: number): void {
+    const first = messages[0]!.lease!;
+    const batch: Held = {
+      left: [...messages],
+      unanswered: new Map(),
+      leaseMillis: Number(leaseMillis),
+      renewedAt: now,
+      lost: false,
+    };
+    this.byToken.set(first.token, batch);
+    // A renewal is then sent between a third and half of the lease.
+    this.tickMillis = Math.min(this.tickMillis, batch.leaseMillis / 6);
+    if (alone && this.reports && !this.draining) {
+      this.settle(batch, settlementOf(first, Action.START));
+    } else {
+      this.queue(batch);
     }
   }
 
-  loseAll(): void {
-    this.byToken.forEach((_, token) => this.lose(token));
+  /** Starts no further message of a batch. One more settlement frees its slot at the node. */
+  private lose(batch: Held, now: number): void {
+    const current = currentOf(batch);
+    batch.lost = true;
+    if (current === undefined) {
+      return;
+    }
+    this.warnings.add(LOST, current, now);
+    // A batch that neither runs nor waits is released after the result of START.
+    if (batch.run !== undefined) {
+      this.abandon(batch.run, settlementOf(current, Action.RELEASE), LOST);
+    } else if (this.waiting.delete(batch)) {
+      this.release(batch);
+    }
   }
 
-  /** Releases all messages that have not started, now and later, before their leases expire. */
-  drain(): void {
-    this.draining = true;
-    this.waiting.forEach((batch) => this.release(batch));
-    this.waiting.clear();
+  answer({ token, id, error }: SettleResult, now: number): void {
+    const batch = this.byToken.get(token);
+    const sent = batch?.unanswered.get(id);
+    if (batch === undefined || sent === undefined) {
+      return;
+    }
+    batch.unanswered.delete(id);
+    const { action, lease } = sent.settlement;
+    if (action === Action.START) {
+      if (error !== undefined) {
+        this.lose(batch, now);
+      }
+      this.queue(batch);
+      return;
+    }
+    // A repeated settlement is also refused if its first copy took effect.
+    if (error !== undefined && sent.sends === 1 && action !== Action.RELEASE) {
+      this.warnings.add(LOST, lease!, now);
+    }
+    if (batch.unanswered.size === 0 && batch.run === undefined && batch.left.length === 0) {
+      this.byToken.delete(token);
+    }
   }
 
-  /** Starts the next message, if one waits. The signal aborts if its batch is lost. */
-  start(): [LeasedMessage, AbortSignal] | undefined {
+  /** Starts the next message, if one may start. */
+  start(now: number): Run | undefined {
+    if (!this.connected || this.isFull || now >= this.deadline) {
+      return undefined;
+    }
     const [batch] = this.waiting;
     if (batch === undefined) {
       return undefined;
     }
     this.waiting.delete(batch);
-    const message = batch.left.shift()!;
-    batch.inProgress = message.lease;
-    return [message, batch.lost.signal];
-  }
-
-  extend(extension: Settlement): void {
-    const batch = this.byToken.get(extension.lease!.token);
-    if (batch !== undefined && !batch.lost.signal.aborted && batch.inProgress === extension.lease) {
-      batch.extension = extension;
-      this.unsent.push(extension);
+    if (batch.stop === undefined || batch.stop.signal.aborted) {
+      batch.stop = new AbortController();
     }
+    this.running++;
+    batch.run = { message: batch.left.shift()!, batch, startedAt: now, stop: batch.stop };
+    return batch.run;
   }
 
-  finish(settlement: Settlement): void {
-    const batch = this.byToken.get(settlement.lease!.token)!;
-    batch.inProgress = batch.extension = undefined;
-    this.settle(batch, settlement);
+  private get isFull(): boolean {
+    return this.running + (this.reports ? this.stuck : 0) >= this.concurrency;
+  }
+
+  /** Takes the outcome of a handler. That of a stuck handler is discarded. */
+  finish(run: Run, outcome: Settlement, now: number): void {
+    const { batch } = run;
+    if (batch.run !== run) {
+      this.stuck--;
+      return;
+    }
+    batch.run = undefined;
+    batch.renewedAt = now;
+    this.running--;
+    // The deadline has stopped it, and a failure of the broker must not cost an attempt.
+    const failed = outcome.action === Action.RETRY || outcome.action === Action.DEAD_LETTER;
+    const excused = failed && run.stop.signal.aborted;
+    this.settle(batch, excused ? settlementOf(outcome.lease!, Action.RELEASE) : outcome);
     if (batch.left.length > 0) {
       this.queue(batch);
     }
   }
 
-  answer({ token, id }: SettleResult): void {
-    const batch = this.byToken.get(token);
-    batch?.unanswered.delete(id);
-    if (batch?.unanswered.size === 0 && batch.inProgress === undefined && batch.left.length === 0) {
-      this.byToken.delete(token);
+  /** Renews leases, and stops the handlers whose time is over. */
+  tick(now: number): void {
+    for (const batch of this.byToken.values()) {
+      const [current, run] = [currentOf(batch), batch.run];
+      if (current === undefined) {
+        continue;
+      }
+      if (run !== undefined && now - run.startedAt >= this.handlerTimeoutMillis) {
+        this.warnings.add(TIMED_OUT, current, now);
+        const reason = `the handler reached its timeout of ${this.handlerTimeoutMillis} ms`;
+        this.abandon(run, settlementOf(current, Action.RETRY, 0, reason), TIMED_OUT);
+      } else if (run !== undefined && now >= this.deadline && !run.stop.signal.aborted) {
+        this.warnings.add(CUT_OFF, current, now);
+        run.stop.abort(new Error(CUT_OFF));
+      } else if (this.connected && now - batch.renewedAt >= batch.leaseMillis / 3) {
+        this.renew(batch, current, now);
+      }
+    }
+    // They were on their way before the node knew of the stuck handlers.
+    if (this.reports && this.stuck > 0 && this.isFull) {
+      this.releaseWaiting();
     }
   }
 
-  nextFrame(): Settlement[] {
-    return this.unsent.splice(0, FRAME_SETTLEMENTS);
+  /** Returns whether the worker has messages to lose, and can still keep them. */
+  isUrgent(now: number): boolean {
+    const { deadline, byToken } = this;
+    return now < deadline && deadline < Infinity && [...byToken.values()].some(isAtRisk);
   }
 
-  /** Returns the leases that a new stream must state, and makes all unanswered settlements unsent. */
-  resume(): Lease[] {
+  /** Returns whether the worker must try another node, because this one gives it no more time. */
+  mustMove(now: number): boolean {
+    return (
+      now + MOVE_BEFORE_MILLIS >= this.deadline &&
+      now - this.openedAt >= MOVE_ATTEMPT_MILLIS &&
+      this.isUrgent(now)
+    );
+  }
+
+  /** Releases all messages that have not started, now and later. */
+  drain(): void {
+    this.draining = true;
+    this.releaseWaiting();
+  }
+
+  /** Stops all handlers, because the worker ends. */
+  stop(): void {
+    this.byToken.forEach(({ run }) => run?.stop.abort(new Error("the worker has ended")));
+  }
+
+  get hasUnsent(): boolean {
+    return (
+      this.unsent.length > 0 || this.stuck !== this.sentStuck || this.draining !== this.sentDrain
+    );
+  }
+
+  /** Returns what the current stream has not received yet. */
+  nextFrame(): { settlements: Settlement[]; drain: boolean; stuckHandlers?: number } {
+    const taken = this.unsent.splice(0, FRAME_SETTLEMENTS);
+    taken.forEach((sent) => sent.sends++);
+    const stuck = this.stuck === this.sentStuck ? {} : { stuckHandlers: this.stuck };
+    this.sentStuck = this.stuck;
+    this.sentDrain = this.draining;
+    return { settlements: taken.map((sent) => sent.settlement), drain: this.draining, ...stuck };
+  }
+
+  /** Returns the leases that a new stream must state, and makes all that is unanswered unsent. */
+  resume(now: number): Lease[] {
     const held: Lease[] = [];
     this.unsent = [];
-    for (const { unanswered, inProgress, left, extension, lost } of this.byToken.values()) {
-      const settlements = [...unanswered.values()];
-      this.unsent.push(...settlements);
-      if (!lost.signal.aborted) {
-        const leases = [...settlements, { lease: inProgress }, ...left];
-        held.push(...leases.flatMap(({ lease }) => lease ?? []));
-        this.unsent.push(...(extension === undefined ? [] : [extension]));
+    this.openedAt = now;
+    this.sentStuck = 0;
+    this.sentDrain = false;
+    for (const batch of this.byToken.values()) {
+      const unanswered = [...batch.unanswered.values()];
+      this.unsent.push(...unanswered);
+      if (!batch.lost) {
+        const settled = unanswered
+          .map(({ settlement }) => settlement)
+          .filter(({ action }) => action !== Action.START);
+        const leased = [...settled, batch.run?.message, ...batch.left];
+        held.push(...leased.flatMap((message) => message?.lease ?? []));
+      }
+      const current = currentOf(batch);
+      if (current !== undefined) {
+        this.renew(batch, current, now); // the last renewal may not have arrived
       }
     }
     return held;
   }
 
+  private renew(batch: Held, current: Lease, now: number): void {
+    batch.renewedAt = now;
+    this.unsent.push({ settlement: settlementOf(current, Action.EXTEND), sends: 0 });
+  }
+
+  /** Settles a message without waiting for its handler. */
+  private abandon({ batch, stop }: Run, settlement: Settlement, why: string): void {
+    batch.run = undefined;
+    this.running--;
+    this.stuck++;
+    this.settle(batch, settlement);
+    stop.abort(new Error(why));
+  }
+
   private queue(batch: Held): void {
-    if (this.draining) {
+    if (this.draining || batch.lost) {
       this.release(batch);
     } else {
       this.waiting.add(batch);
     }
+  }
+
+  private releaseWaiting(): void {
+    this.waiting.forEach((batch) => this.release(batch));
+    this.waiting.clear();
   }
 
   private release(batch: Held): void {
@@ -136,9 +327,10 @@ export class Batches {
   }
 
   private settle(batch: Held, settlement: Settlement): void {
-    batch.unanswered.set(settlement.lease!.id, settlement);
-    this.unsent.push(settlement);
-    if (settlement.action !== Action.ACK) {
+    const sent = { settlement, sends: 0 };
+    batch.unanswered.set(settlement.lease!.id, sent);
+    this.unsent.push(sent);
+    if (settlement.action !== Action.ACK && settlement.action !== Action.START) {
       batch.left = [];
     }
   }

@@ -56,6 +56,19 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   }
 }
 
+/** Yields the items of a list. It reads a page at a time. */
+export async function* pages<Page extends { nextPageToken: string }, Item>(
+  read: (pageToken: string) => Promise<Page>,
+  itemsOf: (page: Page) => Item[],
+): AsyncGenerator<Item> {
+  let pageToken = "";
+  do {
+    const page = await read(pageToken);
+    yield* itemsOf(page);
+    pageToken = page.nextPageToken;
+  } while (pageToken !== "");
+}
+
 /** Yields the frames of a subscription. After a break, it resumes after the last frame yielded. */
 export async function* batches(
   nodes: Nodes,

@@ -110,6 +110,8 @@ export abstract class CommonClient {
   /**
    * Passes the messages of a group to a handler, and settles them. Messages of one subject are processed one after the other,
    * unless the group is unordered. If its node fails, it keeps its messages and searches for another node, without a time limit.
+   * It renews the lease of a message until the handler returns or reaches `handlerTimeoutMillis`. That needs the event loop, so a
+   * handler must not block it.
    *
    * SIGTERM, `options.signal` and `close` drain it: it starts no further message, and resolves when the others are settled. It
    * rejects with a BrokerError, without waiting for handlers, if a node refuses it (GROUP_NOT_FOUND), if no node accepts it at

@@ -28,14 +28,11 @@ export class ConsumeWorker extends Worker {
     attempt: Attempt,
     worker: Self,
   ): AsyncGenerator<MessageInitShape<typeof ConsumeRequestSchema>> {
-    let drain = this.batches.draining;
-    yield { worker, drain };
+    yield { worker, ...this.batches.nextFrame() };
     while (!attempt.signal.aborted) {
-      const settlements = this.batches.nextFrame();
-      if (settlements.length > 0 || drain !== this.batches.draining) {
-        drain = this.batches.draining;
-        yield { settlements, drain };
-      } else if (drain && this.handling === 0) {
+      if (this.batches.hasUnsent) {
+        yield this.batches.nextFrame();
+      } else if (this.batches.draining && this.batches.running === 0) {
         this.left = attempt;
         return;
       } else {

@@ -1,25 +1,37 @@
 import { create } from "@bufbuild/protobuf";
 import {
   type Lease,
+  type LeasedMessage,
   type Settlement,
   Settlement_Action,
   SettlementSchema,
 } from "./contract/broker_pb.js";
-import type { Message } from "./message.js";
+import { type Message, messageOf } from "./message.js";
 
 const LONGEST_MILLIS = 366 * 24 * 3_600_000;
 const REASON_CHARACTERS = 256;
+
+/** A message as a group hands it out. */
+export interface GroupMessage extends Message {
+  /** 1 in the first attempt. Each failed attempt adds 1. */
+  readonly attempt: number;
+  /** Why the previous attempt failed; empty in the first attempt. */
+  readonly lastFailure: string;
+}
+
+export function groupMessageOf({ message, lease, lastFailure }: LeasedMessage): GroupMessage {
+  return Object.assign(messageOf(message!), { attempt: lease!.attempt, lastFailure });
+}
 
 /**
  * One attempt to process a message of a group. `retry`, `release` and `deadLetter` choose the outcome. The last choice is sent when
  * the handler ends, even if it throws. Times are limited to 0 to 366 days.
  */
-export interface Delivery extends Message {
-  /** 1 in the first attempt. Each retry and each expired lease adds 1. */
-  readonly attempt: number;
-  /** Why the previous attempt failed; empty in the first attempt. */
-  readonly lastFailure: string;
-  /** Aborted if the lease is lost or the worker has failed, so that another worker may get the message. */
+export interface Delivery extends GroupMessage {
+  /**
+   * Aborts if the handler must stop, because another worker may get the message: the lease is lost, no node has confirmed it in
+   * time, or the handler has reached its timeout. Stop with an exception, because returning may acknowledge.
+   */
   readonly signal: AbortSignal;
   /** Counts the attempt as failed. The message returns after the delay, by default the group's backoff, or becomes a dead letter. */
   retry(reason: string, delayMillis?: number): void;
@@ -27,11 +39,6 @@ export interface Delivery extends Message {
   release(delayMillis?: number): void;
   /** Makes the message a dead letter, without further attempts. */
   deadLetter(reason: string): void;
-  /**
-   * Begins the lease again, by default with the group's, without waiting for an answer. The worker never does this by itself,
-   * because the lease is the timeout for a handler that hangs.
-   */
-  extend(millis?: number): void;
 }
 
 /**

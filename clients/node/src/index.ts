@@ -7,8 +7,10 @@ import type { Handler } from "./delivery.js";
 import { Groups } from "./groups.js";
 import { rotatingLookup } from "./lookup.js";
 import type { Node } from "./nodes.js";
-import type { ClientOptions, ConsumeOptions } from "./options.js";
+import type { CallOptions, ClientOptions, ConsumeOptions } from "./options.js";
 import { Publisher } from "./publisher.js";
+import { Receive, type ReceivedMessage } from "./received.js";
+import { Retention } from "./retention.js";
 import { drainingOnSigterm } from "./sigterm.js";
 import { Subjects } from "./subjects.js";
 
@@ -19,10 +21,18 @@ export { BrokerError } from "./errors.js";
 export type { Message, Reach, Start } from "./message.js";
 export type * from "./options.js";
 export { newKey } from "./requests.js";
-export type { GroupDescription, SubjectDescription } from "./contract/admin_pb.js";
+export type {
+  DeadLetter,
+  GroupDescription,
+  Position,
+  Retry,
+  SubjectDescription,
+  WorkerDescription,
+} from "./contract/admin_pb.js";
 export type { GroupSettings, GroupStart } from "./groups.js";
+export type { RetentionPolicy } from "./retention.js";
 export type { SubjectSettings } from "./subjects.js";
-export type { Groups, Publisher, Subjects };
+export type { Groups, Publisher, ReceivedMessage, Retention, Subjects };
 
 /** The contents of PEM files. Without `ca`, the client trusts the authorities that Node.js trusts. */
 export interface Tls {
@@ -35,6 +45,7 @@ export interface Tls {
 export class Client extends CommonClient {
   readonly subjects = new Subjects(this.nodes);
   readonly groups = new Groups(this.nodes);
+  readonly retention = new Retention(this.nodes);
 
   /** @param addresses host:port of each node */
   constructor(addresses: readonly string[], options: ClientOptions & { readonly tls?: Tls } = {}) {
@@ -47,11 +58,28 @@ export class Client extends CommonClient {
   }
 
   async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
-    const name = `${hostname().slice(0, 100)}:${process.pid}`;
-    const worker = new ConsumeWorker(this.nodes, group, name, handler, options);
+    const worker = new ConsumeWorker(this.nodes, group, processName(), true, handler, options);
     const work = this.work(worker);
     await ((options.drainOnSigterm ?? true) ? drainingOnSigterm(work, worker.drain) : work);
   }
+
+  /**
+   * Resolves to at most `max` messages of a group (1 to 10,000), which the caller settles later. It resolves soon after the first
+   * one has arrived, or to none after the wait; at least 250 ms. An ordered group gives one message of each subject. Unlike
+   * `consume`, it does not renew their leases.
+   */
+  async receive(
+    group: string,
+    max: number,
+    waitMillis: number,
+    { signal }: CallOptions = {},
+  ): Promise<ReceivedMessage[]> {
+    return new Receive(this.nodes, group, processName(), max, waitMillis).run(signal);
+  }
+}
+
+function processName(): string {
+  return `${hostname().slice(0, 100)}:${process.pid}`;
 }
 
 // A connection that was silent for 10 s is pinged, and closed if nothing comes within 3 s.

@@ -61,6 +61,8 @@ export interface SubscribeOptions extends CallOptions {
 export interface ConsumeOptions {
   /** How many handlers may run at once: 1 to 10,000; default 1. */
   readonly concurrency?: number;
+  /** How long a handler may take for a message; default 3,600,000. After that, its signal aborts, and the attempt has failed. */
+  readonly handlerTimeoutMillis?: number;
   /** Drains the worker. */
   readonly signal?: AbortSignal | undefined;
   /** How long running handlers may take after the worker has begun to drain; default 30,000. */
@@ -72,6 +74,8 @@ export interface ConsumeOptions {
   readonly drainOnSigterm?: boolean;
   /** Receives the group's backlog, and why the worker is idle, at least every 2 s. */
   readonly onStatus?: (status: GroupStatus) => void;
-  /** Receives what a handler has thrown; default: `console.warn`. */
+  /** Receives a line about a message that the worker had to give up, at most ten in 10 s; default: `console.warn`. */
+  readonly onWarning?: (warning: string) => void;
+  /** Receives what a handler has thrown, unless it had to stop; default: `console.warn`. */
   readonly onFailure?: (error: unknown, message: Delivery) => void;
 }

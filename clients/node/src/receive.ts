@@ -48,7 +48,8 @@ export class ReceiveWorker extends Worker {
         stream.end();
       }
       // A new leader knows the leases only once the stream has stated them.
-      const settlements = this.connected || this.batches.draining ? this.batches.nextFrame() : [];
+      const { connected, draining } = this.batches;
+      const settlements = connected || draining ? this.batches.nextFrame().settlements : [];
       await (settlements.length > 0 ? this.settle(settlements, attempt) : this.nextChange());
     }
   }

@@ -1,4 +1,4 @@
-import { call } from "./calls.js";
+import { call, pages } from "./calls.js";
 import { Admin, type SubjectDescription } from "./contract/admin_pb.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
@@ -45,18 +45,11 @@ export class Subjects {
   }
 
   /** Yields the subjects that begin with a prefix, sorted by name. It reads a page at a time. */
-  async *list(prefix = "", options: CallOptions = {}): AsyncGenerator<SubjectDescription> {
-    let pageToken = "";
-    do {
-      const page = await call(
-        this.nodes,
-        Admin.method.listSubjects,
-        { prefix, pageToken },
-        options,
-      );
-      yield* page.subjects;
-      pageToken = page.nextPageToken;
-    } while (pageToken !== "");
+  list(prefix = "", options: CallOptions = {}): AsyncGenerator<SubjectDescription> {
+    return pages(
+      (pageToken) => call(this.nodes, Admin.method.listSubjects, { prefix, pageToken }, options),
+      (page) => page.subjects,
+    );
   }
 
   /** Removes the messages up to an id, or all with 0. Resolves to the lowest id that may still have a message. */

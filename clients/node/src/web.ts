@@ -22,7 +22,7 @@ export class Client extends CommonClient {
   }
 
   async consume(group: string, handler: Handler, options: ConsumeOptions = {}): Promise<void> {
-    await this.work(new ReceiveWorker(this.nodes, group, "", handler, options));
+    await this.work(new ReceiveWorker(this.nodes, group, "", false, handler, options));
   }
 }
 

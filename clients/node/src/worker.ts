@@ -1,47 +1,57 @@
 import { create, type DescMethod } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { Attempt } from "./attempt.js";
-import { Batches } from "./batches.js";
+import { Batches, type Run } from "./batches.js";
 import {
   Settlement_Action as Action,
   type ConsumeResponse,
-  type LeasedMessage,
   type Worker as Self,
   type Settlement,
   type SettleResult,
   WorkerSchema,
 } from "./contract/broker_pb.js";
-import { type Delivery, type Handler, settlementOf } from "./delivery.js";
+import { type Delivery, groupMessageOf, type Handler, settlementOf } from "./delivery.js";
 import { BrokerError } from "./errors.js";
-import { messageOf } from "./message.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { ConsumeOptions } from "./options.js";
 import { LONGEST_PAUSE_MILLIS, pause, Retries } from "./retries.js";
+import { Warnings } from "./warnings.js";
 
 const FATAL = [Code.InvalidArgument, Code.NotFound, Code.PermissionDenied, Code.Unauthenticated];
 
+/** The longest pause between two streams while the worker has messages to lose. */
+const URGENT_PAUSE_MILLIS = 250;
+
+export function newSession(): bigint {
+  return crypto.getRandomValues(new BigUint64Array(1))[0]! | 1n;
+}
+
 /** Passes the messages of a group to a handler, over a series of streams. Subclasses send the settlements. */
 export abstract class Worker {
-  protected readonly batches = new Batches();
-  protected handling = 0;
-  /** Whether the current stream has had a frame. */
-  protected connected = false;
+  protected readonly batches: Batches;
+  /** The only timer for leases, so that a fast handler pays for none. */
+  private ticks: ReturnType<typeof setInterval> | undefined;
+  private attempt: Attempt | undefined;
   private onChange = () => {};
   private readonly concurrency: number;
   private readonly drainMillis: number;
   /** Why the handler cannot work. */
   private mistake: Error | undefined;
-  private readonly session = crypto.getRandomValues(new BigUint64Array(1))[0]! | 1n;
+  private readonly session = newSession();
   private reconnects = 0;
   /** Aborts if draining takes too long. */
   private readonly overdue = new AbortController();
   private deadline: ReturnType<typeof setTimeout> | undefined;
 
-  /** @param name identifies the worker for people; empty: its address */
+  /**
+   * @param name identifies the worker for people; empty: its address
+   * @param reports whether it can report starts and stuck handlers, which needs a request stream
+   */
   constructor(
     protected readonly nodes: Nodes,
     protected readonly group: string,
     private readonly name: string,
+    reports: boolean,
     private readonly handler: Handler,
     private readonly options: ConsumeOptions,
   ) {
@@ -63,6 +73,12 @@ export abstract class Worker {
     if (typeof handler !== "function") {
       throw new TypeError(`the handler is of type ${typeof handler}; give a function`);
     }
+    const { handlerTimeoutMillis = 3_600_000, onWarning = console.warn } = options;
+    if (!(handlerTimeoutMillis > 0)) {
+      throw new RangeError(`handlerTimeoutMillis is ${handlerTimeoutMillis}; it must be above 0`);
+    }
+    const warnings = new Warnings(group, onWarning);
+    this.batches = new Batches(this.concurrency, handlerTimeoutMillis, reports, warnings);
   }
 
   protected abstract readonly method: DescMethod;
@@ -84,6 +100,7 @@ export abstract class Worker {
   async run(): Promise<void> {
     const { signal } = this.options;
     signal?.addEventListener("abort", this.drain);
+    this.restartTicks();
     try {
       if (!signal?.aborted) {
         await this.search();
@@ -94,8 +111,21 @@ export abstract class Worker {
     } finally {
       signal?.removeEventListener("abort", this.drain);
       clearTimeout(this.deadline);
-      this.batches.loseAll();
+      clearInterval(this.ticks);
+      this.batches.stop();
     }
+  }
+
+  private restartTicks(): void {
+    clearInterval(this.ticks);
+    this.ticks = setInterval(() => {
+      const now = performance.now();
+      this.batches.tick(now);
+      if (this.batches.mustMove(now)) {
+        this.attempt?.expire();
+      }
+      this.onChange();
+    }, this.batches.tickMillis);
   }
 
   /** Opens one stream after another. Once a node has accepted the worker, only a refusal ends the search. */
@@ -104,24 +134,26 @@ export abstract class Worker {
     let accepted = false;
     while (!this.batches.isDrained) {
       const attempt = new Attempt(this.nodes, this.nodes.current, this.method, this.overdue.signal);
+      this.attempt = attempt;
+      const held = this.batches.resume(performance.now());
       const { group, name, concurrency, session } = this;
       const self = { group, name, concurrency, session, reconnects: this.reconnects++ };
       let failure: BrokerError;
       try {
         return await this.workAt(
           attempt,
-          create(WorkerSchema, { ...self, held: this.batches.resume() }),
+          create(WorkerSchema, { ...self, held, reportsStart: this.batches.reports }),
           Math.min(retries.allowanceMillis(), this.nodes.timeoutMillis),
         );
       } catch (cause) {
         failure = attempt.failed(cause);
-        if (this.connected) {
+        if (this.batches.connected) {
           accepted = true;
           retries = new Retries(this.nodes);
         }
       } finally {
         attempt.end();
-        this.connected = false;
+        this.batches.connected = false;
         this.changed();
       }
       let millis = retries.pauseAfter(failure);
@@ -133,16 +165,22 @@ export abstract class Worker {
       if (FATAL.includes(failure.code) || retries.isHopeless || late) {
         throw failure;
       }
+      if (this.batches.isUrgent(performance.now())) {
+        millis = Math.min(millis, URGENT_PAUSE_MILLIS);
+      }
       await pause(millis, this.overdue.signal);
     }
   }
 
-  protected receive({ batches, lost, results, status }: ConsumeResponse, attempt: Attempt): void {
+  protected receive(frame: ConsumeResponse, attempt: Attempt): void {
+    const { batches, results, status } = frame;
     attempt.limit(this.nodes.silenceMillis);
     attempt.report(batches.reduce((count, batch) => count + batch.messages.length, 0));
-    this.connected = true;
-    batches.forEach((batch) => this.batches.add(batch));
-    lost.forEach((token) => this.batches.lose(token));
+    const { tickMillis } = this.batches;
+    this.batches.receive(frame, performance.now());
+    if (this.batches.tickMillis !== tickMillis) {
+      this.restartTicks();
+    }
     this.answer(results, attempt.node);
     if (status !== undefined) {
       // An exception of the callback is the program's own, not a failure of the stream.
@@ -152,8 +190,9 @@ export abstract class Worker {
   }
 
   protected answer(results: readonly SettleResult[], node: Node): void {
+    const now = performance.now();
     for (const result of results) {
-      this.batches.answer(result);
+      this.batches.answer(result, now);
       if (result.error !== undefined) {
         const error = BrokerError.refusal(result.error, node.address);
         this.nodes.report(node, {
@@ -173,33 +212,22 @@ export abstract class Worker {
   }
 
   /** Starts and sends what has become possible. */
-  private changed(): void {
-    while (this.connected && this.handling < this.concurrency) {
-      const next = this.batches.start();
-      if (next === undefined) {
-        break;
-      }
-      this.handling++;
-      void this.handle(...next);
+  private changed(now = performance.now()): void {
+    for (let run; (run = this.batches.start(now)) !== undefined;) {
+      void this.handle(run);
     }
     this.onChange();
   }
 
-  private async handle(leased: LeasedMessage, signal: AbortSignal): Promise<void> {
-    const lease = leased.lease!;
+  private async handle(run: Run): Promise<void> {
+    const lease = run.message.lease!;
     let chosen: Settlement | undefined;
     const message: Delivery = {
-      ...messageOf(leased.message!),
-      attempt: lease.attempt,
-      lastFailure: leased.lastFailure,
-      signal,
+      ...groupMessageOf(run.message),
+      signal: run.stop.signal,
       retry: (reason, millis) => void (chosen = settlementOf(lease, Action.RETRY, millis, reason)),
       release: (millis) => void (chosen = settlementOf(lease, Action.RELEASE, millis)),
       deadLetter: (reason) => void (chosen = settlementOf(lease, Action.DEAD_LETTER, 0, reason)),
-      extend: (millis) => {
-        this.batches.extend(settlementOf(lease, Action.EXTEND, millis));
-        this.onChange();
-      },
     };
     try {
       // Not on this stack, which would grow with each handler that throws at once.
@@ -212,12 +240,23 @@ export abstract class Worker {
         this.drain();
       }
     } catch (error) {
-      chosen ??= settlementOf(lease, Action.RETRY, 0, String(error));
-      queueMicrotask(() => (this.options.onFailure ?? warn)(error, message));
+      chosen ??= settlementOf(lease, Action.RETRY, 0, textOf(error));
+      if (!message.signal.aborted) {
+        queueMicrotask(() => (this.options.onFailure ?? warn)(error, message));
+      }
     }
-    this.handling--;
-    this.batches.finish(chosen ?? settlementOf(lease, Action.ACK));
-    this.changed();
+    const now = performance.now();
+    this.batches.finish(run, chosen ?? settlementOf(lease, Action.ACK), now);
+    this.changed(now);
+  }
+}
+
+/** A handler may throw anything, also a value that has no text. */
+function textOf(error: unknown): string {
+  try {
+    return String(error);
+  } catch {
+    return "the handler threw a value without a text";
   }
 }
 

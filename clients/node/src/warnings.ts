@@ -1,0 +1,44 @@
+import type { Lease } from "./contract/broker_pb.js";
+
+export const TIMED_OUT =
+  "the handler reached its timeout, so the attempt failed; make the handler faster, or raise handlerTimeoutMillis";
+export const LOST =
+  "the lease is lost, so the message may be processed again; look for pauses of this process or its network, or raise the group's lease";
+export const CUT_OFF =
+  "no node confirmed the lease in time, so the handler must stop; check the network and the cluster";
+
+const LINES_PER_WINDOW = 10;
+const WINDOW_MILLIS = 10_000;
+
+/**
+ * Logs the messages that a worker had to give up. Thousands may be lost at once, so it limits its lines; the next line counts
+ * those that were left out.
+ */
+export class Warnings {
+  private windowBegan = -Infinity;
+  private lines = 0;
+  private suppressed = 0;
+
+  constructor(
+    private readonly group: string,
+    private readonly log: (warning: string) => void,
+  ) {}
+
+  add(problem: string, { subject, id }: Lease, now: number): void {
+    if (now - this.windowBegan >= WINDOW_MILLIS) {
+      this.windowBegan = now;
+      this.lines = 0;
+    }
+    if (this.lines === LINES_PER_WINDOW) {
+      this.suppressed++;
+      return;
+    }
+    const more = this.suppressed === 0 ? "" : ` suppressed=${this.suppressed}`;
+    this.lines++;
+    this.suppressed = 0;
+    // An exception of the callback is the program's own, not a failure of the stream.
+    queueMicrotask(() =>
+      this.log(`${problem}: group=${this.group} subject=${subject} id=${id}${more}`),
+    );
+  }
+}
