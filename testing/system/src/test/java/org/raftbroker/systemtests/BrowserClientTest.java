@@ -155,7 +155,6 @@ class BrowserClientTest {
           import("/raftbroker.js")
             .then(({ Client }) => new Client([url]).consume("web", (message) => {
               seen.push(`${message.id} ${message.attempt} ${message.lastFailure}`.trim());
-              message.extend();
               if (message.text() === "fails once" && message.attempt === 1) throw new Error("boom");
               if (message.text() === "drains") drain.abort();
             }, { signal: drain.signal }))

@@ -186,25 +186,63 @@ class ClientBehaviourTest {
   }
 
   @Test
-  void losesTheLeaseOfAHandlerThatHangsButNotOneThatWasExtended() {
+  void keepsAMessageBeyondItsLeaseUntilTheHandlersTimeout() {
     createGroup(Duration.ofSeconds(1));
-    enqueue("extended", "hold");
-    client.consume(group, 2);
-    client.await("handling", 1);
+    enqueue("a", "hang", "next");
 
-    enqueue("late", "hang", "next");
+    client.send("consume", group, 1, BOUND.toMillis(), 2000);
 
-    awaitBacklog(1);
-    endHolding();
     awaitBacklog(0);
     deleteGroupOfWorker();
-    assertThat(handled(client, "extended")).containsExactly("1 1");
-    assertThat(handled(client, "late"))
-        .map(line -> line.substring(0, 3))
-        .startsWith("1 1", "1 2"); // on a busy machine, later leases may expire too
-    assertThat(client.printed("event Settle"))
-        .as("the late settlement")
-        .contains(address(1) + " 0 false false");
+    assertThat(handled(client, "a"))
+        .containsExactly("1 1", "1 2 the handler reached its timeout of 2000 ms", "2 1");
+    assertThat(client.warnings("reached its timeout"))
+        .singleElement()
+        .asString()
+        .contains("subject=" + group + ".a id=1");
+  }
+
+  @Test
+  void receivesNowAndSettlesLater() {
+    createGroup(LONG_LEASE);
+    assertThat(client.ask("receive", group, 5, 0)).isEmpty();
+    enqueue("a", "first", "second", "third");
+
+    assertThat(receive(5)).isEqualTo("1 first 1");
+    assertThat(client.ask("settle", 0, "extend")).isEqualTo("ok");
+    assertThat(client.ask("settle", 0, "release")).isEqualTo("ok");
+    assertThat(receive(1)).isEqualTo("1 first 1");
+    assertThat(client.ask("settle", 0, "retry")).isEqualTo("ok");
+    assertThat(receive(5)).isEqualTo("1 first 2later");
+    assertThat(client.ask("inspect", group, group + ".a")).isEqualTo("true 1 later 1");
+    assertThat(client.ask("settle", 0, "ack")).isEqualTo("ok");
+
+    assertThat(client.ask("settle", 0, "ack")).startsWith("error LEASE_LOST");
+    assertThat(admin.groups().describe(group).join().getBacklog()).isEqualTo(2);
+    assertThat(atOnce(() -> client.ask("receive", "unknown", 1, 0)))
+        .startsWith("error GROUP_NOT_FOUND");
+  }
+
+  @Test
+  void repairsAGroup() {
+    createGroup(LONG_LEASE);
+    enqueue("a", "first", "second");
+    for (int id = 1; id <= 2; id++) {
+      assertThat(receive(1)).startsWith(id + " ");
+      assertThat(client.ask("settle", 0, "dead-letter")).isEqualTo("ok");
+    }
+
+    assertThat(client.ask("repair", group, group + ".a")).isEqualTo("true 7 1,2 first 3 false");
+
+    assertThat(admin.groups().deadLetters(group)).isEmpty();
+    assertThat(receive(1)).isEqualTo("2 second 1");
+  }
+
+  @Test
+  void administersRetention() {
+    enqueue("a", "first", "second", "third");
+
+    assertThat(client.ask("retain", group + ".>")).isEqualTo("2 1 0");
   }
 
   @Test
@@ -273,7 +311,8 @@ class ClientBehaviourTest {
     enqueue("a", "close");
     client.connect(address(1), BOUND.multipliedBy(2), "");
 
-    assertThat(client.ask("consume", group, 1, 100)).contains("has not drained in time");
+    assertThat(client.ask("consume", group, 1, 100, BOUND.toMillis()))
+        .contains("has not drained in time");
   }
 
   /** Calling a generator runs none of its code, and its messages were acknowledged. */
@@ -320,7 +359,7 @@ class ClientBehaviourTest {
     assertThat(client.ask("backlog", group)).isEqualTo("2");
     assertThat(client.ask("ungroup", group)).isEqualTo("ok");
     assertThat(client.ask("backlog", group)).startsWith("error GROUP_NOT_FOUND");
-    assertThat(atOnce(() -> client.ask("consume", group, 1, 1000)))
+    assertThat(atOnce(() -> client.ask("consume", group, 1, 1000, 1000)))
         .startsWith("error GROUP_NOT_FOUND");
   }
 
@@ -557,6 +596,10 @@ class ClientBehaviourTest {
           .setBody(ByteString.copyFromUtf8(body));
     }
     var unused = cluster.client(1).broker(BOUND).publishBatch(batch.build());
+  }
+
+  private String receive(int max) {
+    return client.ask("receive", group, max, BOUND.dividedBy(2).toMillis());
   }
 
   private void endHolding() {

@@ -36,7 +36,18 @@ import org.awaitility.Awaitility;
  * resume PATTERN                        the first subject, and the one after its position
  * group NAME PATTERN, backlog NAME      the name, the backlog
  * ungroup NAME                          ok
- * consume GROUP CONCURRENCY DRAIN_MS    ok, after draining. Until then: handling, idle
+ * consume GROUP CONCURRENCY DRAIN_MS HANDLER_MS
+ *                                       ok, after draining. Until then: handling, idle
+ * receive GROUP MAX WAIT_MS             id, body, attempt and last failure of each message
+ * settle INDEX ACTION                   ok; ack, retry, release, extend or dead-letter for a
+ *                                       message of the last receive
+ * inspect GROUP SUBJECT                 whether it is listed, what its workers hold, the last
+ *                                       failures of its retries, its next id in the subject
+ * repair GROUP SUBJECT                  pauses, sets 7 attempts, lists the dead letters, reads and
+ *                                       resends id 1, drops id 2, seeks to now, then the subject
+ *                                       to id 2, and resumes; prints what the calls return
+ * retain PATTERN                        what a limit of 1 message would remove, and the added
+ *                                       policies after setting and after deleting it
  * lazy GROUP                            Python and Node: consumes with a generator
  * trap -                                Python and Node: ok; prints "trapped" for a SIGTERM
  * fork SUBJECT ADDRESS                  Python only: the results of a parent and its children
@@ -44,10 +55,11 @@ import org.awaitility.Awaitility;
  * </pre>
  *
  * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and obeys the body: {@code
- * fail} throws; {@code choose} releases, then retries, then dead-letters; {@code hang} waits in the
- * first attempt until the lease is lost; {@code hold} extends the lease and waits for a message on
- * the subject that has the group's name; {@code close} closes the client in the background, and
- * waits for that message too.
+ * fail} throws, in attempt 2 as harshly as the language allows; {@code choose} releases, then
+ * retries, then dead-letters; {@code hang} waits in the first attempt until it must stop, and
+ * throws; {@code stuck} prints {@code stopped} then, and returns only after a message {@code free};
+ * {@code hold} waits for a message on the subject that has the group's name; {@code close} closes
+ * the client in the background, and waits for that message too.
  *
  * <p>Its observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
  */
@@ -94,7 +106,7 @@ final class ClientDriver implements AutoCloseable {
 
   /** Starts a worker. Its result is the next {@link #answer}. */
   void consume(String group, int concurrency) {
-    send("consume", group, concurrency, BOUND.toMillis());
+    send("consume", group, concurrency, BOUND.toMillis(), BOUND.multipliedBy(5).toMillis());
   }
 
   String publish(String subject, String body) {
@@ -137,6 +149,11 @@ final class ClientDriver implements AutoCloseable {
 
   List<String> printed(String words) {
     return program.printed(words);
+  }
+
+  /** Returns the lines of its standard error that contain a text. */
+  List<String> warnings(String text) {
+    return program.complaints().lines().filter(line -> line.contains(text)).toList();
   }
 
   @Override

@@ -108,6 +108,7 @@ final class ClientProgram implements AutoCloseable {
 
   void forgetPrinted() {
     output.clear();
+    complaints.clear();
   }
 
   /** Sends SIGTERM. Unlike {@link Process#destroy}, this keeps the output open. */

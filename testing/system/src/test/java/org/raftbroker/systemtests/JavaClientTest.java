@@ -136,10 +136,10 @@ class JavaClientTest {
     }
   }
 
-  /** A new leader used to give every batch the group's lease, however far it had been extended. */
   @Test
-  void anExtendedLeaseOutlivesAnElection(LocalCluster cluster) throws Exception {
-    cluster.client(1).publish("java.lease", "extended");
+  void aHandlerKeepsItsMessageBeyondTheLeaseAndThroughAnElection(LocalCluster cluster)
+      throws Exception {
+    cluster.client(1).publish("java.lease", "slow");
     var subject = DescribeSubjectRequest.newBuilder().setSubject("java.lease").build();
     int leader =
         cluster.leaderOf(cluster.client(1).admin(BOUND).describeSubject(subject).getShard());
@@ -147,35 +147,23 @@ class JavaClientTest {
     BlockingQueue<Delivery> deliveries = new LinkedBlockingQueue<>();
     try (BrokerClient client = BrokerClient.connect(follower)) {
       var settings = GroupSettings.newBuilder().addSubjects("java.lease").setUnordered(true);
-      settings.setLeaseMillis(1000).setMaxAttempts(1);
-      client.groups().create("lease", settings.build()).join();
+      client.groups().create("lease", settings.setLeaseMillis(1000).build()).join();
       client.consume(
           WorkerOptions.of("lease").withConcurrency(3),
           delivery -> {
-            if (delivery.message().getId() == 1) {
-              delivery.extend(BOUND);
-            }
             deliveries.add(delivery);
-            Awaitility.await().atMost(BOUND).until(delivery::isLost);
+            Thread.sleep(BOUND.toMillis());
           });
-      Delivery extended =
-          Objects.requireNonNull(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS));
-      letALeaseExpire(client, deliveries);
+      Delivery slow = Objects.requireNonNull(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS));
 
       cluster.node(leader).kill();
-      letALeaseExpire(client, deliveries);
+      client.publish("java.lease", body("after the election")).join();
 
-      assertThat(extended.isLost()).isFalse();
+      assertThat(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS))
+          .hasToString("subject=java.lease id=2 attempt=1");
+      Awaitility.await().during(Duration.ofSeconds(2)).atMost(BOUND).until(() -> !slow.isLost());
       client.groups().delete("lease").join();
     }
-  }
-
-  private static void letALeaseExpire(BrokerClient client, BlockingQueue<Delivery> deliveries)
-      throws InterruptedException {
-    client.publish("java.lease", body("")).join();
-    Delivery delivery =
-        Objects.requireNonNull(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS));
-    Awaitility.await().atMost(BOUND).until(delivery::isLost);
   }
 
   @Test
