@@ -3,6 +3,8 @@ import { type Attempt, StreamEnded } from "./attempt.js";
 import { Broker, type ConsumeRequestSchema, type Worker as Self } from "./contract/broker_pb.js";
 import { Worker } from "./worker.js";
 
+type Frame = MessageInitShape<typeof ConsumeRequestSchema>;
+
 /** A worker in Node.js: batches and settlements share a Consume stream. */
 export class ConsumeWorker extends Worker {
   protected readonly method = Broker.method.consume;
@@ -11,7 +13,9 @@ export class ConsumeWorker extends Worker {
 
   protected async workAt(attempt: Attempt, self: Self, firstFrameMillis: number): Promise<void> {
     attempt.limit(firstFrameMillis);
-    const next = await attempt.open(this.method, this.frames(attempt, self));
+    // Taken now: a transport that connects late must not take what belongs to the next stream.
+    const first = { worker: self, ...this.batches.nextFrame() };
+    const next = await attempt.open(this.method, this.frames(attempt, first));
     try {
       for (;;) {
         this.receive(await next(), attempt);
@@ -24,11 +28,8 @@ export class ConsumeWorker extends Worker {
   }
 
   /** Yields a frame whenever the stream has written the last one. Meanwhile, settlements collect for the next frame. */
-  private async *frames(
-    attempt: Attempt,
-    worker: Self,
-  ): AsyncGenerator<MessageInitShape<typeof ConsumeRequestSchema>> {
-    yield { worker, ...this.batches.nextFrame() };
+  private async *frames(attempt: Attempt, first: Frame): AsyncGenerator<Frame> {
+    yield first;
     while (!attempt.signal.aborted) {
       if (this.batches.hasUnsent) {
         yield this.batches.nextFrame();
