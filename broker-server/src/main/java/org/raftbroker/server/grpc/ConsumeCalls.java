@@ -259,6 +259,7 @@ final class ConsumeCalls {
           frame = new Encoded();
         }
         frame.add(ConsumeResponse.BATCHES_FIELD_NUMBER, batch.toByteArray());
+        observer.onDelivered(batch.getMessagesCount(), batch.getSerializedSize());
       }
       send(frame);
       // Not at once: gRPC would deliver the next request while the relay is still at this frame.

@@ -10,6 +10,9 @@ public interface RequestObserver {
   /** A fetch was answered with a message. */
   void onFetched(long frameBytes, long nanos);
 
+  /** Messages were handed to the transport of a worker. */
+  void onDelivered(int messages, long frameBytes);
+
   /** A call, or one message of a batch or stream, failed; {@code reason} is empty if unknown. */
   void onError(String method, Status.Code code, String reason);
 }

@@ -77,9 +77,9 @@ public final class BrokerMetrics
   private final Timer fetchDuration =
       timer("broker.fetch.duration", "From the arrival of a fetch to its message");
   private final Counter delivered =
-      counter("broker.messages.delivered", "Stored messages handed to subscriptions' transports");
+      counter("broker.messages.delivered", "Stored messages sent to subscriptions and workers");
   private final Counter deliveredBytes =
-      counter("broker.delivered.bytes", "Encoded bytes handed to subscriptions' transports");
+      counter("broker.delivered.bytes", "Encoded bytes sent to subscriptions and workers");
   private final Counter commitRetries =
       counter(
           "broker.commit.retries",

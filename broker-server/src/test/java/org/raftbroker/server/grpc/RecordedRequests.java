@@ -28,6 +28,9 @@ public final class RecordedRequests implements RequestObserver {
   }
 
   @Override
+  public void onDelivered(int messages, long frameBytes) {}
+
+  @Override
   public void onError(String method, Status.Code code, String reason) {
     errors.add(new Failed(method, code, reason));
   }
