@@ -252,7 +252,10 @@ record GroupAdmin(Groups groups) {
   private CompletableFuture<ListDeadLettersResponse> listDeadLetters(
       Caller caller, ListDeadLettersRequest request) {
     int pageSize = SubjectAdmin.pageSize(request.getPageSize());
-    SubjectId after = letterIn(request.getPageToken());
+    DeadLetterFilter filter = DeadLetterFilter.of(request);
+    int limit = filter.matchesAll() ? pageSize : SubjectAdmin.MAX_PAGE_SIZE;
+    SubjectId after =
+        request.getPageToken().isEmpty() ? filter.start() : letterIn(request.getPageToken());
     return groups
         .get(request.getGroup())
         // Reasons often quote the message, so seeing the subjects is not enough.
@@ -264,14 +267,19 @@ record GroupAdmin(Groups groups) {
                         ? Action.ADMINISTER
                         : Action.CONSUME,
                     group))
-        .thenCompose(group -> groups.deadLetters(group, after, pageSize))
+        .thenCompose(group -> groups.deadLetters(group, after, limit))
         .thenApply(
-            letters ->
-                ListDeadLettersResponse.newBuilder()
-                    .addAllDeadLetters(letters)
-                    .setNextPageToken(
-                        letters.size() < pageSize ? "" : token(letters.get(pageSize - 1)))
-                    .build());
+            read -> {
+              List<DeadLetter> letters =
+                  read.stream().filter(filter::matches).limit(pageSize).toList();
+              var page = ListDeadLettersResponse.newBuilder().addAllDeadLetters(letters);
+              if (letters.size() == pageSize) {
+                page.setNextPageToken(token(letters.get(pageSize - 1)));
+              } else if (read.size() == limit && filter.mayMatchAfter(read.get(limit - 1))) {
+                page.setNextPageToken(token(read.get(limit - 1)));
+              }
+              return page.build();
+            });
   }
 
   private static String token(DeadLetter last) {

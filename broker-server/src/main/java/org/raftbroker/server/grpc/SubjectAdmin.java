@@ -140,6 +140,13 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   }
 
   private CompletableFuture<ListSubjectsResponse> list(Caller caller, ListSubjectsRequest request) {
+    return request.getOneLevel()
+        ? new SubjectLevel(part -> listAll(caller, part), request).read()
+        : listAll(caller, request);
+  }
+
+  private CompletableFuture<ListSubjectsResponse> listAll(
+      Caller caller, ListSubjectsRequest request) {
     int pageSize = pageSize(request.getPageSize());
     String after = nameIn(request.getPageToken());
     List<CompletableFuture<List<KnownSubject>>> parts = new ArrayList<>();
@@ -163,7 +170,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
       }
     }
     if (page.size() == pageSize) {
-      answer.setNextPageToken(token(page.get(pageSize - 1).subject()));
+      answer.setNextPageToken(token(page.get(pageSize - 1).subject().name()));
     }
     return answer.build();
   }
@@ -178,11 +185,13 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
     return wanted == 0 ? DEFAULT_PAGE_SIZE : wanted;
   }
 
-  private static String token(Subject last) {
-    return Base64.getUrlEncoder().withoutPadding().encodeToString(last.utf8());
+  static String token(String lastName) {
+    return Base64.getUrlEncoder()
+        .withoutPadding()
+        .encodeToString(lastName.getBytes(StandardCharsets.UTF_8));
   }
 
-  private static String nameIn(String token) {
+  static String nameIn(String token) {
     try {
       return new String(Base64.getUrlDecoder().decode(token), StandardCharsets.UTF_8);
     } catch (IllegalArgumentException e) {

@@ -90,6 +90,37 @@ final class SubjectAdminTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"1", "2", "100"})
+  void oneLevelHasEachBranchOnceAndNoneOfDeletedSubjects(int pageSize) {
+    PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
+    IntStream.range(0, 300).forEach(i -> batch.addMessages(request("t.big." + i, "x")));
+    assertThat(node.broker().publishBatch(batch.build()).getResultsCount()).isEqualTo(300);
+    for (String name :
+        List.of(
+            "t", "t.big", "t.big-", "t.big.😀", "t.big/", "t.gone.1", "t.x.1", "t.x.y.z", "u.1")) {
+      publish(name, "x");
+    }
+    delete("t.gone.1");
+    delete("t.x.1");
+
+    List<String> names = new ArrayList<>();
+    var request =
+        ListSubjectsRequest.newBuilder().setPrefix("t.").setOneLevel(true).setPageSize(pageSize);
+    int calls = 0;
+    do {
+      ListSubjectsResponse page = admin().listSubjects(request.build());
+      assertThat(page.getSubjectsCount() + page.getBranchesCount()).isLessThanOrEqualTo(pageSize);
+      page.getSubjectsList().forEach(subject -> names.add(subject.getSubject()));
+      names.addAll(page.getBranchesList());
+      request.setPageToken(page.getNextPageToken());
+      calls++;
+    } while (!request.getPageToken().isEmpty());
+
+    assertThat(names).containsExactlyInAnyOrder("t.big", "t.big-", "t.big.", "t.big/", "t.x.");
+    assertThat(calls).isLessThanOrEqualTo(5 / pageSize + 1);
+  }
+
   @Test
   void whatIsNotThereIsNotFound() {
     assertNotFound(Refusal.of(() -> describe("nobody")));
