@@ -49,7 +49,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "1:the server refused, a check failed, or the output could not be written",
       "2:wrong usage",
       "3:no server available, or no answer in time (safe to try again where the command says so)",
-      "4:no such message, subject, group or member",
+      "4:no such message, subject, policy, group or member",
       "130:interrupted"
     })
 public final class Brokerctl {
@@ -62,6 +62,7 @@ public final class Brokerctl {
           BroadcastCommand.class,
           ReserveCommand.class,
           SubjectsCommand.class,
+          RetentionCommand.class,
           GroupsCommand.class,
           DeadLettersCommand.class,
           ClusterCommand.class,

@@ -3,10 +3,14 @@ package org.raftbroker.cli;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.GroupsCommand.Named;
 import org.raftbroker.client.Groups;
+import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.proto.admin.ListDeadLettersRequest;
+import org.raftbroker.proto.admin.ListDeadLettersResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -27,7 +31,25 @@ final class DeadLettersCommand {
     }
   }
 
-  /** One dead letter of a group, or all. */
+  static final class Filter {
+    @Option(
+        names = "--subjects",
+        paramLabel = "PATTERN",
+        description = "Only the dead letters of this subject or pattern, such as 'mail.>'.")
+    @Nullable String subjects;
+
+    @Option(
+        names = "--reason",
+        paramLabel = "TEXT",
+        description = "Only the dead letters whose reason contains TEXT, in upper or lower case.")
+    @Nullable String reason;
+
+    boolean isSet() {
+      return subjects != null || reason != null;
+    }
+  }
+
+  /** One dead letter of a group, those that a filter matches, or all. */
   static final class Selection {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     String group;
@@ -46,6 +68,8 @@ final class DeadLettersCommand {
         names = "--all",
         description = "All dead letters that the group has when the command begins.")
     boolean all;
+
+    @Mixin Filter filter;
   }
 
   private interface Removal {
@@ -53,9 +77,9 @@ final class DeadLettersCommand {
   }
 
   @Command(description = "Lists a group's dead letters by subject and id, with their reasons.")
-  void list(@Mixin Named group) {
+  void list(@Mixin Named group, @Mixin Filter filter) {
     parent.print(
-        groups().deadLetters(group.name),
+        matching(group.name, filter),
         "SUBJECT,ID,ATTEMPTS,DEAD-LETTERED,WORKER,REASON",
         letter ->
             List.of(
@@ -63,8 +87,8 @@ final class DeadLettersCommand {
                 letter.getId(),
                 letter.getAttempts(),
                 Instant.ofEpochMilli(letter.getDeadLetteredAtMillis()),
-                cell(letter.getWorker()),
-                cell(letter.getReason())));
+                TextTable.cell(letter.getWorker()),
+                TextTable.cell(letter.getReason())));
   }
 
   @Command(description = "Prints the body of a dead letter; in JSON, also its headers and reason.")
@@ -86,8 +110,9 @@ final class DeadLettersCommand {
 
   @Command(
       description = {
-        "Publishes dead letters on their subjects again, removes them, and prints the new ids.",
-        "Other groups and subscribers receive the new messages, too."
+        "Delivers dead letters to their group again, removes them, and prints their ids.",
+        "Other groups and subscribers do not receive them. A dead letter that has stopped its"
+            + " subject keeps its id and its place; any other gets the subject's next id."
       })
   void resend(@Mixin Selection selection) throws InterruptedException {
     remove(
@@ -126,29 +151,52 @@ final class DeadLettersCommand {
 
   /** Reads the whole list first. Otherwise, it would grow by resent messages that fail again. */
   private List<Key> letters(Selection selection) {
-    if (selection.all && selection.subject == null) {
-      return groups()
-          .deadLetters(selection.group)
+    boolean many = selection.all || selection.filter.isSet();
+    if (many && selection.subject == null) {
+      return matching(selection.group, selection.filter)
           .map(letter -> new Key(letter.getSubject(), letter.getId()))
           .toList();
     }
-    if (selection.all || selection.subject == null || selection.id == null) {
-      throw Failure.usage("give either SUBJECT and ID, or --all");
+    if (many || selection.subject == null || selection.id == null) {
+      throw Failure.usage("give either SUBJECT and ID, or some of --all, --subjects and --reason");
     }
     return List.of(new Key(selection.subject, selection.id));
+  }
+
+  private Stream<DeadLetter> matching(String group, Filter filter) {
+    // A script with an unset variable must not drop everything.
+    if ("".equals(filter.subjects) || "".equals(filter.reason)) {
+      throw Failure.usage("--subjects or --reason is empty, which would match all dead letters");
+    }
+    var request =
+        ListDeadLettersRequest.newBuilder()
+            .setGroup(group)
+            .setSubjects(filter.subjects == null ? "" : filter.subjects)
+            .setReasonContains(filter.reason == null ? "" : filter.reason);
+    return parent
+        .servers()
+        .pages(
+            AdminGrpc.getListDeadLettersMethod(),
+            token -> request.setPageToken(token).build(),
+            ListDeadLettersResponse::getNextPageToken)
+        .flatMap(page -> page.getDeadLettersList().stream());
   }
 
   /** Removes one after the other, so that resent messages keep their order. */
   private void remove(Selection selection, List<Key> letters, Removal removal)
       throws InterruptedException {
     if (letters.isEmpty()) {
-      parent.terminal.note(selection.group + " has no dead letters");
+      parent.terminal.note(
+          selection.group
+              + " has no "
+              + (selection.filter.isSet() ? "such " : "")
+              + "dead letters");
     }
     for (Key letter : letters) {
       try {
         removal.remove(letter);
       } catch (Failure e) {
-        if (!selection.all || !e.reason().equals("DEAD_LETTER_NOT_FOUND")) {
+        if (selection.subject != null || !e.reason().equals("DEAD_LETTER_NOT_FOUND")) {
           throw e;
         }
         parent.terminal.note("another client has resent or dropped " + letter);
@@ -159,10 +207,5 @@ final class DeadLettersCommand {
 
   private Groups groups() {
     return parent.servers().client().groups();
-  }
-
-  /** Replaces line ends and escape sequences, because workers may report any text. */
-  private static String cell(String text) {
-    return text.isEmpty() ? "-" : text.replaceAll("\\p{Cc}+", " ");
   }
 }

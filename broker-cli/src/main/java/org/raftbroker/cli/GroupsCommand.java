@@ -5,9 +5,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.Groups;
+import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.proto.admin.ListRetriesRequest;
+import org.raftbroker.proto.admin.ListRetriesResponse;
+import org.raftbroker.proto.admin.ListWorkersRequest;
+import org.raftbroker.proto.admin.WorkerDescription;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -29,7 +34,8 @@ final class GroupsCommand {
   @Command(
       description = {
         "Creates a group and prints its description.",
-        "Also succeeds if the group exists with the same settings; see 'groups update'."
+        "A group with the same subjects, order and fairness depth stays as it is; see 'groups"
+            + " update'."
       })
   void create(
       @Mixin Named group,
@@ -58,9 +64,9 @@ final class GroupsCommand {
               names = "--fairness-depth",
               paramLabel = "N",
               description =
-                  "Subjects with the same first N tokens take their turns together: with 2, each"
-                      + " jobs.TENANT gets the same share. Cannot be changed. Default: 0, each"
-                      + " subject takes its own turn.")
+                  "Subjects with the same first N tokens are one share: with 2, each jobs.TENANT"
+                      + " gets the same part of the workers. Cannot be changed. Default: 0, the"
+                      + " oldest message goes first.")
           int fairnessDepth,
       @Option(names = "--paused", description = "Deliver nothing until 'groups resume'.")
           boolean paused,
@@ -76,14 +82,46 @@ final class GroupsCommand {
     print(parent.servers().retrying().groups().create(group.name, settings.build(), from));
   }
 
-  @Command(description = "Lists groups by name, with their backlogs as last counted.")
+  @Command(
+      description =
+          "Lists groups by name, with their backlogs; + means that a group still searches.")
   void list() {
     parent.print(groups().list(), GroupReport.TITLES, GroupReport::row);
   }
 
-  @Command(description = "Counts a group's backlog, and prints its state and settings.")
+  @Command(description = "Prints a group's state and settings.")
   void describe(@Mixin Named group) throws InterruptedException {
     print(groups().describe(group.name));
+  }
+
+  @Command(
+      description = "Lists a group's workers, with the first message of each batch that they hold.")
+  void workers(@Mixin Named group) throws InterruptedException {
+    var request = ListWorkersRequest.newBuilder().setGroup(group.name).build();
+    List<WorkerDescription> workers =
+        parent.servers().ask(AdminGrpc.getListWorkersMethod(), request).getWorkersList();
+    if (parent.json()) {
+      workers.forEach(worker -> parent.terminal.line(Json.line(worker)));
+      return;
+    }
+    TextTable table = new TextTable(GroupReport.WORKER_TITLES);
+    workers.forEach(worker -> GroupReport.addRows(table, worker));
+    table.take().forEach(parent.terminal::line);
+  }
+
+  @Command(description = "Lists a group's messages that have failed and will be tried again.")
+  void retries(@Mixin Named group) {
+    var request = ListRetriesRequest.newBuilder().setGroup(group.name);
+    parent.print(
+        parent
+            .servers()
+            .pages(
+                AdminGrpc.getListRetriesMethod(),
+                token -> request.setPageToken(token).build(),
+                ListRetriesResponse::getNextPageToken)
+            .flatMap(page -> page.getRetriesList().stream()),
+        GroupReport.RETRY_TITLES,
+        GroupReport::row);
   }
 
   @Command(

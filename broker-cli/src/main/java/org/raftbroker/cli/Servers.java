@@ -11,9 +11,12 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.RetryPolicy;
@@ -67,6 +70,24 @@ final class Servers implements AutoCloseable {
   /** Asks a question at one server after another, once each. */
   <Q, A> A ask(MethodDescriptor<Q, A> method, Q question) throws InterruptedException {
     return answer(client.call(method, question, RetryPolicy.ALWAYS));
+  }
+
+  /** Returns the pages of a list. Asks for each one when the stream needs it. */
+  <Q, A> Stream<A> pages(
+      MethodDescriptor<Q, A> method, Function<String, Q> withToken, Function<A, String> nextToken) {
+    Function<String, A> page =
+        token -> {
+          try {
+            return ask(method, withToken.apply(token));
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted", e);
+          }
+        };
+    return Stream.iterate(
+        page.apply(""),
+        Objects::nonNull,
+        last -> nextToken.apply(last).isEmpty() ? null : page.apply(nextToken.apply(last)));
   }
 
   /**

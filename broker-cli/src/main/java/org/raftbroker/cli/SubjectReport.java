@@ -6,7 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Units;
+import org.raftbroker.proto.admin.Position;
+import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 
@@ -55,11 +59,7 @@ final class SubjectReport {
   }
 
   static void row(TextTable table, SubjectDescription subject) {
-    String settings =
-        settings(subject.getSettings()).stream()
-            .filter(setting -> setting.value != 0)
-            .map(Setting::option)
-            .collect(Collectors.joining(","));
+    String settings = options(subject.getSettings()).collect(Collectors.joining(","));
     table.row(
         subject.getSubject(),
         subject.getShard(),
@@ -68,6 +68,45 @@ final class SubjectReport {
         subject.getLastId(),
         subject.getArchivedId(),
         settings.isEmpty() ? "-" : settings);
+  }
+
+  /** Returns a policy's rules in the form of their options. */
+  static String rules(RetentionPolicy policy) {
+    List<String> rules = new ArrayList<>(options(policy.getLimits()).toList());
+    if (policy.getRemoveSettled()) {
+      rules.add("remove-settled");
+    }
+    if (policy.getForgetAfterSeconds() != 0) {
+      rules.add("forget-after=" + duration(policy.getForgetAfterSeconds()));
+    }
+    return rules.isEmpty() ? NO_LIMIT : String.join(",", rules);
+  }
+
+  /** Returns a line for each group's position. */
+  static List<String> positions(List<Position> positions, @Nullable RetentionPolicy policy) {
+    long lowest = positions.stream().mapToLong(Position::getNextId).min().orElse(0);
+    boolean removesSettled = policy != null && policy.getRemoveSettled();
+    if (positions.isEmpty()) {
+      return List.of(
+          "groups: none" + (removesSettled ? ", so remove-settled removes nothing" : ""));
+    }
+    List<String> lines = new ArrayList<>();
+    for (Position position : positions) {
+      boolean holds = removesSettled && position.getNextId() == lowest && position.getBacklog() > 0;
+      lines.add(
+          "group %s: next id %s, backlog %s%s%s"
+              .formatted(
+                  position.getGroup(),
+                  position.getNextId(),
+                  position.getBacklog(),
+                  position.getStopped() ? ", stopped by a dead letter" : "",
+                  holds ? "; keeps remove-settled from removing more" : ""));
+    }
+    return lines;
+  }
+
+  private static Stream<String> options(SubjectSettings settings) {
+    return settings(settings).stream().filter(setting -> setting.value != 0).map(Setting::option);
   }
 
   static String contents(SubjectDescription subject) {

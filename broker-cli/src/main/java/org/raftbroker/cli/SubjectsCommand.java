@@ -1,13 +1,20 @@
 package org.raftbroker.cli;
 
 import java.io.IOException;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.Subjects;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.ListPositionsRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
+import org.raftbroker.proto.admin.Position;
+import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import picocli.CommandLine.Command;
@@ -60,11 +67,35 @@ final class SubjectsCommand {
     print(Servers.answer(parent.servers().retrying().subjects().update(subject, settings)));
   }
 
-  @Command(description = "Prints a subject's ids, messages, sizes and settings.")
+  @Command(
+      description =
+          "Prints a subject's ids, sizes, settings and retention policy, and its groups' positions.")
   void describe(
       @Parameters(paramLabel = "SUBJECT", description = "The subject to describe.") String subject)
       throws InterruptedException {
-    print(description(subject));
+    SubjectDescription description = description(subject);
+    RetentionPolicy policy =
+        RetentionCommand.policies(parent.servers()).stream()
+            .filter(
+                each ->
+                    SubjectPattern.accepted(each.getSubjects()).matches(Subject.accepted(subject)))
+            .findFirst()
+            .orElse(null);
+    var request = ListPositionsRequest.newBuilder().setSubject(subject).build();
+    List<Position> positions =
+        parent.servers().ask(AdminGrpc.getListPositionsMethod(), request).getPositionsList();
+    if (parent.json()) {
+      Map<String, Object> json = new LinkedHashMap<>(Json.fields(description));
+      json.put("retention", policy == null ? null : Json.fields(policy));
+      json.put("positions", positions.stream().map(Json::fields).toList());
+      parent.terminal.line(Json.line(json));
+      return;
+    }
+    print(description);
+    parent.terminal.line(
+        "retention policy: "
+            + (policy == null ? "none" : policy.getSubjects() + " " + SubjectReport.rules(policy)));
+    SubjectReport.positions(positions, policy).forEach(parent.terminal::line);
   }
 
   private SubjectDescription description(String subject) throws InterruptedException {

@@ -31,6 +31,11 @@ final class TextTable {
             .toList());
   }
 
+  /** Returns a cell for any text that a worker may report, without line ends and escapes. */
+  static String cell(String text) {
+    return text.isEmpty() ? "-" : text.replaceAll("\\p{Cc}+", " ");
+  }
+
   /** Returns the rows added since the last call. The first call includes the header. */
   List<String> take() {
     List<String> lines = rows.stream().map(this::line).toList();

@@ -619,9 +619,10 @@ class BrokerctlTest {
           groups seek g --subject a                  | either --to, or both --subject and --id
           groups seek g --to now --subject a --id 1  | either --to, or both --subject and --id
           groups delete g                            | add --yes
-          dead-letters resend g                      | either SUBJECT and ID, or --all
-          dead-letters resend g a                    | either SUBJECT and ID, or --all
-          dead-letters drop g a 1 --all --yes        | either SUBJECT and ID, or --all
+          dead-letters resend g                      | either SUBJECT and ID, or some of --all
+          dead-letters resend g a                    | either SUBJECT and ID, or some of --all
+          dead-letters drop g a 1 --all --yes        | either SUBJECT and ID, or some of --all
+          dead-letters drop g a 1 --reason x --yes   | either SUBJECT and ID, or some of --all
           dead-letters drop g a 1                    | add --yes
           consume g --count 0                        | at least 1
           publish a - --expected-last-id 0           | is for one message

@@ -38,16 +38,26 @@ import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
+import org.raftbroker.proto.admin.DeleteRetentionRequest;
+import org.raftbroker.proto.admin.DeleteRetentionResponse;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.DeleteSubjectResponse;
 import org.raftbroker.proto.admin.DescribeClusterRequest;
 import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.DescribeSubjectRequest;
+import org.raftbroker.proto.admin.ListPositionsRequest;
+import org.raftbroker.proto.admin.ListPositionsResponse;
+import org.raftbroker.proto.admin.ListRetentionRequest;
+import org.raftbroker.proto.admin.ListRetentionResponse;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
 import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Position;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.PurgeSubjectResponse;
+import org.raftbroker.proto.admin.RetentionPolicy;
+import org.raftbroker.proto.admin.SetRetentionRequest;
+import org.raftbroker.proto.admin.SetRetentionResponse;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.admin.TransferLeadershipResponse;
@@ -57,6 +67,10 @@ import org.raftbroker.proto.admin.UpdateSubjectRequest;
 final class MemoryBroker implements AutoCloseable {
   private final MemoryStore store;
   private final Server server;
+  final List<RetentionPolicy> policies = new CopyOnWriteArrayList<>();
+  final List<Position> positions = new CopyOnWriteArrayList<>();
+  volatile SetRetentionResponse dryRun = SetRetentionResponse.getDefaultInstance();
+
   private final String address;
   private final List<StreamObserver<?>> openStreams = new CopyOnWriteArrayList<>();
   private final AtomicInteger refusals = new AtomicInteger();
@@ -406,6 +420,34 @@ final class MemoryBroker implements AutoCloseable {
     public void describeSubject(
         DescribeSubjectRequest request, StreamObserver<SubjectDescription> response) {
       answer(response, () -> store.subjects().describe(request.getSubject()));
+    }
+
+    @Override
+    public void listPositions(
+        ListPositionsRequest request, StreamObserver<ListPositionsResponse> response) {
+      answer(response, () -> ListPositionsResponse.newBuilder().addAllPositions(positions).build());
+    }
+
+    @Override
+    public void setRetention(
+        SetRetentionRequest request, StreamObserver<SetRetentionResponse> response) {
+      if (!request.getDryRun()) {
+        policies.add(request.getPolicy());
+      }
+      answer(response, () -> dryRun);
+    }
+
+    @Override
+    public void listRetention(
+        ListRetentionRequest request, StreamObserver<ListRetentionResponse> response) {
+      answer(response, () -> ListRetentionResponse.newBuilder().addAllPolicies(policies).build());
+    }
+
+    @Override
+    public void deleteRetention(
+        DeleteRetentionRequest request, StreamObserver<DeleteRetentionResponse> response) {
+      policies.removeIf(policy -> policy.getSubjects().equals(request.getSubjects()));
+      answer(response, DeleteRetentionResponse::getDefaultInstance);
     }
 
     @Override

@@ -22,6 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.CreateSubjectRequest;
+import org.raftbroker.proto.admin.Position;
 import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
@@ -178,7 +179,25 @@ class SubjectsCommandTest {
                 + "\"archivedId\":\"4\",\"archivedMessages\":\"3\",\"archivedBytes\":\"21\","
                 + "\"createdAtMillis\":\"1000\","
                 + "\"settings\":{\"defaultExpirationSeconds\":0,\"maxBodyBytes\":0,"
-                + "\"maxMessages\":\"0\",\"maxAgeSeconds\":60,\"maxBytes\":\"1048576\"}}\n");
+                + "\"maxMessages\":\"0\",\"maxAgeSeconds\":60,\"maxBytes\":\"1048576\"},"
+                + "\"retention\":null,\"positions\":[]}\n");
+  }
+
+  @Test
+  void describeNamesTheFirstMatchingPolicyAndTheGroupThatKeepsMessages() {
+    publish("jobs.1", 5);
+    ctl("retention", "set", "jobs.*.old", "--max-age", "1d");
+    ctl("retention", "set", "jobs.>", "--remove-settled");
+    ctl("retention", "set", ">", "--max-age", "2d");
+    broker.positions.add(Position.newBuilder().setGroup("a").setNextId(4).setBacklog(2).build());
+    broker.positions.add(
+        Position.newBuilder().setGroup("b").setNextId(2).setBacklog(4).setStopped(true).build());
+
+    assertThat(ctl("subjects", "describe", "jobs.1").lines())
+        .endsWith(
+            "retention policy: jobs.> remove-settled",
+            "group a: next id 4, backlog 2",
+            "group b: next id 2, backlog 4, stopped by a dead letter; keeps remove-settled from removing more");
   }
 
   @ParameterizedTest

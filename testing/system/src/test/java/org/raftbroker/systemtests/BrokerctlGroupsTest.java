@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
@@ -15,7 +17,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.Publisher;
 import org.raftbroker.client.Worker;
+import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.DescribeGroupRequest;
 import org.raftbroker.proto.admin.GroupDescription;
@@ -107,6 +111,87 @@ class BrokerctlGroupsTest {
         .last()
         .asString()
         .matches("ctl.poison +4 .* no good");
+  }
+
+  @Test
+  void aFilterFindsDeadLettersBehindMoreThanOneCallExamines() throws Exception {
+    ctl("groups create ctl-filter --subjects ctl.filter.>");
+    try (BrokerClient client = BrokerClient.connect(address);
+        Publisher publisher = client.publisher();
+        Worker worker =
+            client.consume(
+                WorkerOptions.of("ctl-filter").withConcurrency(100),
+                delivery -> delivery.deadLetter(delivery.message().getBody().toStringUtf8()))) {
+      for (int i = 0; i < 1_100; i++) {
+        var unused = publisher.publish("ctl.filter.m." + i, ByteString.copyFromUtf8("refused"));
+      }
+      node.publish("ctl.filter.a.1", "a Timeout");
+      node.publish("ctl.filter.z.1", "a Timeout");
+      node.publish("ctl.filter.z.2", "refused");
+      Awaitility.await()
+          .atMost(BOUND)
+          .until(() -> client.groups().describe("ctl-filter").join().getDeadLetters() == 1_103);
+      worker.drain();
+    }
+
+    assertThat(ctl("dead-letters list ctl-filter --subjects ctl.filter.m.>")).hasSize(1 + 1_100);
+    assertThat(ctl("dead-letters drop ctl-filter --subjects ctl.*.z.* --reason refused --yes"))
+        .containsExactly("dropped message 1 of ctl.filter.z.2");
+    assertThat(ctl("dead-letters resend ctl-filter --reason timeOUT"))
+        .containsExactly(
+            "resent message 1 of ctl.filter.a.1 as id 2",
+            "resent message 1 of ctl.filter.z.1 as id 2");
+    assertThatThrownBy(() -> ctl("dead-letters drop ctl-filter --reason= --yes"))
+        .hasMessageContaining("would match all dead letters");
+    assertThatThrownBy(() -> ctl("dead-letters list ctl-filter --subjects ctl.>.z"))
+        .hasMessageContaining("misplaced wildcard");
+  }
+
+  @Test
+  void workersRetriesAndPositionsShowWhatAQueueWaitsFor() throws Exception {
+    ctl("groups create ctl-seen --subjects ctl.seen.>");
+    ctl("retention set ctl.seen.> --remove-settled");
+    node.publish("ctl.seen.a", "fails");
+    node.publish("ctl.seen.b", "hangs");
+    CountDownLatch hangs = new CountDownLatch(1);
+    CountDownLatch ends = new CountDownLatch(1);
+    try (BrokerClient client = BrokerClient.connect(address);
+        Worker worker =
+            client.consume(
+                "ctl-seen",
+                delivery -> {
+                  if (delivery.message().getBody().toStringUtf8().equals("fails")) {
+                    delivery.retry(Duration.ofHours(1), "no\ndatabase");
+                  } else {
+                    hangs.countDown();
+                    ends.await();
+                  }
+                })) {
+      hangs.await();
+      List<String> workers = ctl("groups workers ctl-seen");
+      ends.countDown();
+      assertThat(workers)
+          .hasSize(2)
+          .last()
+          .asString()
+          .matches(".* yes +1 +1 +ctl.seen.b +1 +1 .*s");
+      awaitBacklog("ctl-seen", 1);
+      worker.drain();
+    }
+
+    assertThat(ctl("groups retries ctl-seen"))
+        .hasSize(2)
+        .last()
+        .asString()
+        .matches("ctl.seen.a +1 +2 .*Z +no database");
+    assertThat(ctl("subjects describe ctl.seen.a"))
+        .endsWith(
+            "retention policy: ctl.seen.> remove-settled",
+            "group ctl-seen: next id 1, backlog 1; keeps remove-settled from removing more");
+    ctl("subjects purge ctl.seen.a --yes");
+    assertThat(ctl("groups describe ctl-seen"))
+        .contains("backlog: 0 messages", "settled: 1", "removed before settled: 1");
+    ctl("retention delete ctl.seen.>");
   }
 
   @Test
