@@ -12,6 +12,8 @@ import java.util.Map;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
@@ -28,8 +30,12 @@ import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.ListGroupsRequest;
+import org.raftbroker.proto.admin.ListPositionsRequest;
+import org.raftbroker.proto.admin.ListRetentionRequest;
+import org.raftbroker.proto.admin.ListRetriesRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
+import org.raftbroker.proto.admin.ListWorkersRequest;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
@@ -56,9 +62,13 @@ record Api(OwnNode node, OtherNodes others) {
         case "subscriptions" -> subscriptions(request);
         case "subjects" -> subjects(request);
         case "subject" -> subject(request);
+        case "positions" -> positions(request);
+        case "retention" -> retention(request);
         case "message" -> message(request);
         case "groups" -> groups(request);
         case "group" -> group(request);
+        case "workers" -> workers(request);
+        case "retries" -> retries(request);
         case "dead-letters" -> deadLetters(request);
         case "dead-letter" -> deadLetter(request);
         case "publish", "pause", "resume", "resend", "drop" ->
@@ -172,6 +182,7 @@ record Api(OwnNode node, OtherNodes others) {
             .listSubjects(
                 ListSubjectsRequest.newBuilder()
                     .setPrefix(request.parameter("prefix"))
+                    .setOneLevel(flag(request, "oneLevel"))
                     .setPageSize(count(request, "pageSize"))
                     .setPageToken(request.parameter("pageToken"))
                     .build()));
@@ -184,6 +195,25 @@ record Api(OwnNode node, OtherNodes others) {
                 DescribeSubjectRequest.newBuilder()
                     .setSubject(request.parameter("subject"))
                     .build()));
+  }
+
+  private String positions(Exchange request) {
+    var question = ListPositionsRequest.newBuilder().setSubject(request.parameter("subject"));
+    return Json.write(node.admin().listPositions(question.build()));
+  }
+
+  /** Returns the policy that a subject follows, or null. */
+  private String retention(Exchange request) {
+    Subject subject = Subject.accepted(request.parameter("subject"));
+    return node
+        .admin()
+        .listRetention(ListRetentionRequest.getDefaultInstance())
+        .getPoliciesList()
+        .stream()
+        .filter(policy -> SubjectPattern.accepted(policy.getSubjects()).matches(subject))
+        .findFirst()
+        .map(Json::write)
+        .orElse("null");
   }
 
   private String message(Exchange request) throws Refusal {
@@ -211,11 +241,29 @@ record Api(OwnNode node, OtherNodes others) {
     return Json.write(node.admin().describeGroup(question));
   }
 
+  private String workers(Exchange request) {
+    var question = ListWorkersRequest.newBuilder().setGroup(request.parameter("group")).build();
+    return Json.write(node.admin().listWorkers(question));
+  }
+
+  private String retries(Exchange request) throws Refusal {
+    return Json.write(
+        node.admin()
+            .listRetries(
+                ListRetriesRequest.newBuilder()
+                    .setGroup(request.parameter("group"))
+                    .setPageSize(count(request, "pageSize"))
+                    .setPageToken(request.parameter("pageToken"))
+                    .build()));
+  }
+
   private String deadLetters(Exchange request) throws Refusal {
     return Json.write(
         node.admin()
             .listDeadLetters(
                 ListDeadLettersRequest.newBuilder()
+                    .setSubjects(request.parameter("subjects"))
+                    .setReasonContains(request.parameter("reasonContains"))
                     .setGroup(request.parameter("group"))
                     .setPageSize(count(request, "pageSize"))
                     .setPageToken(request.parameter("pageToken"))
@@ -240,6 +288,14 @@ record Api(OwnNode node, OtherNodes others) {
             .putAllHeaders(letter.getHeadersMap())
             .setBody(letter.getBody())
             .build());
+  }
+
+  private static boolean flag(Exchange request, String name) throws Refusal {
+    return switch (request.parameter(name)) {
+      case "true" -> true;
+      case "false", "" -> false;
+      default -> throw new Refusal(400, "PARAMETER_INVALID", name + " must be true or false");
+    };
   }
 
   /** Returns any 32-bit number: the node itself decides which values are valid. */

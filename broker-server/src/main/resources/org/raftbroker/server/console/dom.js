@@ -25,13 +25,19 @@ export function setFacts(list, facts) {
   list.replaceChildren(...facts.map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value))));
 }
 
+/** Creates a card with a title. */
+export function card(name, title, ...children) {
+  return el("section", {class: `card ${name}`, "aria-labelledby": `${name}-title`}, el("h2", {id: `${name}-title`}, title), ...children);
+}
+
 export function show(element, shown) {
   element.hidden = !shown;
 }
 
 /**
  * A table that keeps the elements of its rows when their values change, so that focus, selection and hover survive each update.
- * A column: {name, cell, number}; cell(row) returns a text, or {text, kind, href, title, action}, or a list of these. An action makes a button.
+ * A column: {name, cell, number, prose}; only prose wraps freely.
+ * cell(row) returns a text, or {text, kind, href, title, action}, or a list of these. An action makes a button.
  */
 export class LiveTable {
   constructor(caption, columns, key, empty) {
@@ -59,7 +65,7 @@ export class LiveTable {
       let shown = this.rows.get(key);
       if (!shown) {
         shown = el("tr", {role: "row", "data-key": key},
-          this.columns.map((column) => el("td", {role: "cell", "data-label": column.name, class: column.number ? "number" : null})));
+          this.columns.map((column) => el("td", {role: "cell", "data-label": column.name, class: column.number ? "number" : column.prose ? "prose" : null})));
         this.rows.set(key, shown);
       }
       this.columns.forEach((column, i) => fill(shown.children[i], column.cell(row)));
@@ -85,7 +91,8 @@ function fill(cell, content) {
 
 function part(content) {
   if (typeof content === "string") return el("span", {}, content);
-  const attributes = {class: content.kind, title: content.title};
+  // A long name is cut off; its tooltip has all of it.
+  const attributes = {class: content.kind, title: content.title ?? (content.kind === "name" ? content.text : null)};
   if (content.action) return el("button", {...attributes, type: "button", onclick: content.action}, content.text);
   return content.href ? el("a", {...attributes, href: content.href}, content.text) : el("span", attributes, content.text);
 }

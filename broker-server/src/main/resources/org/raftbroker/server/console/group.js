@@ -1,40 +1,67 @@
-// One group: its state and settings, and its dead letters.
+// One group: its state and charts, its workers with what they hold, its retries, dead letters and settings.
 
 import {get, post} from "./api.js";
-import {el, LiveTable, setFacts, setText, show} from "./dom.js";
-import {count, duration, moment, plural} from "./format.js";
-import {backlogOf, oldestAgeOf} from "./groups.js";
+import {change} from "./change.js";
+import {Chart} from "./chart.js";
+import {card, el, LiveTable, setFacts, setText, show} from "./dom.js";
+import {brief, count, duration, moment, plural, span} from "./format.js";
+import {backlogOf, lacksWorker, oldestAgeOf} from "./groups.js";
+import {KEPT_MILLIS} from "./history.js";
+import {DeadLetters} from "./letters.js";
 import {PagedTable} from "./paging.js";
 import {addressOf} from "./subjects.js";
-import {messageRow} from "./watch.js";
 
-// Each description makes the leaders count the backlog.
-const PERIOD_MILLIS = 5000;
+const PERIOD_MILLIS = 2000;
+const SHOWN_HELD = 20;
+
+const MESSAGE_COLUMNS = [
+  {name: "Subject", cell: (row) => ({text: row.subject, href: addressOf(row.subject), kind: "name"})},
+  {name: "Id", number: true, cell: (row) => count(row.id)},
+  {name: "Attempt", number: true, cell: (row) => count(row.attempt)},
+];
 
 export class Group {
   constructor(name) {
     this.name = name;
     this.asked = 0;
+    this.points = [];
     this.facts = el("dl", {class: "facts"});
     this.settings = el("dl", {class: "facts"});
     this.problem = el("p", {class: "problem", role: "alert", hidden: true});
+    this.warning = el("p", {class: "problem", id: "no-worker", role: "status", hidden: true},
+      "Messages are waiting, but no worker is connected. Start one, or read the workers' logs.");
     this.result = el("p", {class: "result", role: "status"});
     this.pause = el("button", {type: "button", id: "pause", hidden: true, onclick: () => this.pauseOrResume()});
-    this.letter = el("div", {id: "letter", "aria-live": "polite"});
-    this.letters = new PagedTable("dead-letters", {group: name}, "deadLetters", new LiveTable("Dead letters", [
-      {name: "Subject", cell: (row) => ({text: row.subject, href: addressOf(row.subject), kind: "name"})},
-      {name: "Id", number: true, cell: (row) => count(row.id)},
-      {name: "Attempts", number: true, cell: (row) => count(row.attempts)},
-      {name: "Dead-lettered", cell: (row) => moment(row.deadLetteredAtMillis)},
-      {name: "Worker", cell: (row) => row.worker || "–"},
-      {name: "Reason", cell: (row) => row.reason || "–"},
-      {name: "Actions", cell: (row) => this.actions({group: name, subject: row.subject, id: row.id})},
-    ], (row) => `${row.subject} ${row.id}`, "No dead letters."));
+    this.charts = [
+      new Chart("Backlog", [{name: "not settled", of: (point) => point.backlog}, {name: "in flight", of: (point) => point.inFlight}], {format: brief, least: 10}),
+      new Chart("Messages per second", [{name: "settled", of: (point) => point.rate}], {format: brief, least: 10}),
+    ];
+    this.workers = new LiveTable("Workers", [
+      {name: "Worker", cell: (row) => ({text: row.name || "–", kind: "name"})},
+      {name: "State", cell: (row) => (row.connected ? {text: "connected", kind: "pill good"} : {text: "not connected", kind: "pill warn"})},
+      {name: "Concurrency", number: true, cell: (row) => count(row.concurrency)},
+      {name: "In flight", number: true, cell: (row) => count(row.inFlight)},
+    ], (row) => row.index, "No workers.");
+    this.held = new LiveTable("Held messages", [
+      ...MESSAGE_COLUMNS,
+      {name: "Held for", number: true, cell: (row) => span(row.heldMillis)},
+      {name: "Worker", cell: (row) => ({text: row.worker || "–", kind: "name"})},
+    ], (row) => `${row.subject} ${row.id}`, "Workers hold no messages.");
+    this.retries = new PagedTable("retries", {group: name}, (answer) => answer.retries, new LiveTable("Retrying messages", [
+      ...MESSAGE_COLUMNS,
+      {name: "Due", cell: (row) => (row.dueAtMillis === "0" ? "–" : moment(row.dueAtMillis))},
+      {name: "Last failure", prose: true, cell: (row) => row.lastFailure || "–"},
+    ], (row) => `${row.subject} ${row.id}`, "No message waits for another attempt."));
+    this.letters = new DeadLetters(name, () => this.load());
     this.content = el("div", {hidden: true},
+      this.warning,
       el("section", {class: "card", "aria-label": "State of the group"}, this.facts),
-      el("section", {class: "card", "aria-labelledby": "settings-title"}, el("h2", {id: "settings-title"}, "Settings"), this.settings),
-      el("section", {class: "card letters", "aria-labelledby": "letters-title"},
-        el("h2", {id: "letters-title"}, "Dead letters"), this.letters.element, this.letter));
+      el("div", {class: "charts two"}, this.charts.map((chart) => chart.element)),
+      card("workers", "Workers", this.workers.element),
+      card("held", "Messages held longest", this.held.element),
+      card("retries", "Retrying messages", this.retries.element),
+      this.letters.element,
+      card("settings", "Settings", this.settings));
     this.element = el("div", {},
       el("div", {class: "heading"}, el("h1", {class: "subject"}, name), this.result, this.pause, el("a", {href: "#/groups"}, "All groups")),
       this.problem, this.content);
@@ -47,12 +74,15 @@ export class Group {
       const group = await get("group", {name: this.name});
       if (this.mayAdminister === undefined) {
         this.mayAdminister = await mayAdminister(group.settings.subjects);
-        this.letters.load();
+        this.retries.load();
+        this.letters.start(this.mayAdminister);
       }
       if (asked !== this.asked) return; // a newer request has replaced this one
       this.describe(group);
-      show(this.problem, false);
       show(this.content, true);
+      this.chart(group);
+      this.showWorkers((await get("workers", {group: this.name})).workers);
+      show(this.problem, false);
     } catch (error) {
       if (asked !== this.asked) return;
       setText(this.problem, error.message);
@@ -68,12 +98,15 @@ export class Group {
     this.paused = settings.paused;
     setText(this.pause, this.paused ? "Resume" : "Pause");
     show(this.pause, this.mayAdminister);
+    show(this.warning, lacksWorker(group));
     setFacts(this.facts, [
       ["State", this.paused ? "paused" : "active"],
       ["Backlog", backlogOf(group)],
       ["Oldest due for", oldestAgeOf(group)],
       ["Oldest on subject", group.oldestSubject || "–"],
       ["In flight", count(group.inFlight)],
+      ["Settled", count(group.settled)],
+      ["Removed before settled", count(group.removed)],
       ["Dead letters", count(group.deadLetters)],
       ["Stopped subjects", count(group.stoppedSubjects)],
       ["Workers", count(group.workers)],
@@ -86,49 +119,33 @@ export class Group {
       ["Attempts", count(settings.maxAttempts)],
       ["Retries after", `${exactly(settings.retryMinMillis)} to ${exactly(settings.retryMaxMillis)}`],
       ["After a dead letter", settings.stopOnDeadLetter ? "its subject stops" : "its subject continues"],
-      ["Turns", settings.fairnessDepth ? `by the first ${plural(settings.fairnessDepth, "token")}` : "by subject"],
+      ["Fairness", settings.fairnessDepth ? `by the first ${plural(settings.fairnessDepth, "token")}` : "oldest first"],
       ["Created", moment(group.createdAtMillis)],
     ]);
   }
 
-  pauseOrResume() {
+  chart(group) {
+    const last = this.points.at(-1);
+    const point = {at: Date.now(), backlog: Number(group.backlog), inFlight: Number(group.inFlight), settled: Number(group.settled)};
+    // The count falls if the group was created again.
+    if (last && point.at > last.at && point.settled >= last.settled) point.rate = 1000 * (point.settled - last.settled) / (point.at - last.at);
+    this.points = [...this.points.filter((old) => point.at - old.at <= KEPT_MILLIS), point];
+    for (const chart of this.charts) chart.update(this.points);
+  }
+
+  showWorkers(workers) {
+    this.workers.update(workers.map((worker, index) => ({...worker, index}))); // names need not be unique
+    const held = workers.flatMap((worker) => worker.held.map((message) => ({...message, worker: worker.name})));
+    this.held.update(held.sort((a, b) => b.heldMillis - a.heldMillis).slice(0, SHOWN_HELD));
+  }
+
+  async pauseOrResume() {
     const [name, done] = this.paused ? ["resume", "resumed"] : ["pause", "paused"];
-    this.change(name, {name: this.name}, () => done);
-  }
-
-  actions(letter) {
-    const named = `message ${count(letter.id)} of ${letter.subject}`;
-    const read = {text: "Read", title: `Read ${named}`, action: () => this.read(letter, named)};
-    const resend = () => this.change("resend", letter, ({id}) => `resent ${named} as id ${count(id)}`);
-    const drop = () => confirm(`Drop ${named}? This cannot be undone.`) && this.change("drop", letter, () => `dropped ${named}`);
-    if (!this.mayAdminister) return read;
-    return [read, {text: "Resend", title: `Resend ${named}`, action: resend}, {text: "Drop", title: `Drop ${named}`, action: drop}];
-  }
-
-  async read(letter, named) {
-    try {
-      this.letter.replaceChildren(el("h3", {}, `Dead letter: ${named}`), messageRow(await get("dead-letter", letter), true));
-    } catch (error) {
-      this.letter.replaceChildren(el("p", {class: "problem"}, error.message));
-    }
-    this.letter.scrollIntoView({block: "nearest"});
-  }
-
-  async change(name, request, report) {
-    if (this.changing) return; // a double click
-    this.changing = true;
-    try {
-      setText(this.result, report(await post(name, request)));
-      this.result.className = "result good";
-      this.letter.replaceChildren();
-    } catch (error) {
-      setText(this.result, error.message + (error.unreachable || error.status >= 500 ? ". The change may have taken effect." : ""));
-      this.result.className = "result bad";
-      this.result.scrollIntoView({block: "center"});
-    }
-    this.changing = false;
+    await change(this.result, async () => {
+      await post(name, {name: this.name});
+      return done;
+    });
     this.load();
-    this.letters.load();
   }
 
   key(key) {
@@ -138,6 +155,7 @@ export class Group {
   close() {
     this.closed = true;
     clearTimeout(this.timer);
+    this.retries.close();
     this.letters.close();
   }
 }

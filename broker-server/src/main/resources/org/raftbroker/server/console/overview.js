@@ -1,15 +1,21 @@
 // The nodes, the shards and the activity of the whole cluster.
 
+import {get} from "./api.js";
 import {Chart} from "./chart.js";
 import {el, LiveTable, setText, show} from "./dom.js";
 import {brief, bytes, clock, count, latency, plural, span} from "./format.js";
+import {lacksWorker} from "./groups.js";
 import {sum} from "./history.js";
 import {answersOf, consoleOf, silenceOf, stateOf} from "./members.js";
+
+const GROUPS_PERIOD_MILLIS = 5000;
+const MAX_GROUPS = 1000;
 
 export class Overview {
   constructor() {
     this.tiles = new Map();
-    const tiles = el("dl", {class: "tiles"}, ["Nodes", "Shards", "Published", "Publish p99", "Subscriptions", "Archive backlog"].map((name) => this.tile(name)));
+    const tiles = el("dl", {class: "tiles"},
+      ["Nodes", "Shards", "Published", "Delivered", "Publish p99", "Subscriptions", "Groups", "Archive backlog"].map((name) => this.tile(name)));
     this.charts = [
       new Chart("Messages per second", [
         {name: "published", of: (point) => point.published},
@@ -38,7 +44,7 @@ export class Overview {
     this.shards = new LiveTable("Shards", [
       {name: "Shard", cell: (row) => ({text: String(row.shard), kind: "strong"})},
       {name: "Leader", cell: (row) => leader(row)},
-      {name: "Replicas", cell: (row) => row.replicas.map((member) => ({text: member.id, kind: `chip ${member.kind}`, title: `${member.id} is ${member.state}`}))},
+      {name: "Replicas", prose: true, cell: (row) => row.replicas.map((member) => ({text: member.id, kind: `chip ${member.kind}`, title: `${member.id} is ${member.state}`}))},
       {name: "This node", cell: (row) => here(row)},
       {name: "Subjects", number: true, cell: (row) => (row.newest ? count(row.newest.subjects) : "–")},
       {name: "Size", number: true, cell: (row) => (row.newest ? bytes(row.newest.storeBytes) : "–")},
@@ -55,6 +61,25 @@ export class Overview {
       el("section", {class: "card", "aria-labelledby": "shards-title"}, el("h2", {id: "shards-title"}, "Shards"), this.shards.element),
       el("section", {class: "card", "aria-labelledby": "events-title"}, el("h2", {id: "events-title"}, "Recent changes"), this.events),
       this.about);
+    this.countGroups();
+  }
+
+  async countGroups() {
+    try {
+      const {groups, nextPageToken} = await get("groups", {pageSize: MAX_GROUPS});
+      const letters = sum(groups, (group) => group.deadLetters);
+      const alone = groups.filter(lacksWorker).length;
+      const notes = [`${count(sum(groups, (group) => group.backlog))} waiting`, letters && plural(letters, "dead letter"), alone && `${plural(alone, "group")} without a worker`];
+      this.set("Groups", count(groups.length) + (nextPageToken ? "+" : ""), notes.filter((note) => note).join(", "), letters || alone ? "warn" : "");
+    } catch {
+      this.set("Groups", "–", "no answer");
+    }
+    if (!this.closed) this.timer = setTimeout(() => this.countGroups(), GROUPS_PERIOD_MILLIS);
+  }
+
+  close() {
+    this.closed = true;
+    clearTimeout(this.timer);
   }
 
   tile(name) {
@@ -93,7 +118,8 @@ export class Overview {
     this.set("Shards", `${led} of ${shards.length}`, unknown ? "some have no leader" : "all have a leader", unknown ? "bad" : "good");
     this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s refused` : "in the whole cluster", now.errors ? "warn" : "");
     this.set("Publish p99", now.p99 === undefined ? "–" : latency(now.p99), now.p99 === undefined ? "no publishes now" : `p50 ${latency(now.p50)}`);
-    this.set("Subscriptions", count(sum(nodes, (each) => each.subscriptions)), now.delivered === undefined ? "" : `${brief(now.delivered)}/s delivered`);
+    this.set("Subscriptions", count(sum(nodes, (each) => each.subscriptions)));
+    this.set("Delivered", now.delivered === undefined ? "–" : `${brief(now.delivered)}/s`, "to subscriptions and workers");
     this.set("Archive backlog", bytes(size), messages ? `${plural(messages, "message")} to archive` : "nothing to archive");
     this.nodes.update(node.members.map((member) => ({
       member,

@@ -9,9 +9,9 @@ const REFRESH_MILLIS = 5000;
 const EMPTY_PAGES = 20;
 
 export class PagedTable {
-  /** Shows the answers of /api/name in a LiveTable; their rows are in the given field. Asks nothing before load(). */
-  constructor(name, parameters, field, table) {
-    Object.assign(this, {name, parameters, field, table});
+  /** Shows the answers of /api/name in a LiveTable; rowsOf(answer) returns their rows. Asks nothing before load(). */
+  constructor(name, parameters, rowsOf, table) {
+    Object.assign(this, {name, parameters, rowsOf, table});
     this.tokens = [""]; // the page tokens up to the current page
     this.nextToken = "";
     this.asked = 0;
@@ -19,8 +19,8 @@ export class PagedTable {
     this.where = el("span", {class: "hint", role: "status"});
     this.back = el("button", {type: "button", onclick: () => this.turn(-1)}, "← Back");
     this.next = el("button", {type: "button", onclick: () => this.turn(1)}, "Next →");
-    this.element = el("div", {}, this.problem, table.element,
-      el("nav", {class: "paging", "aria-label": `Pages of ${name.replace("-", " ")}`}, this.back, this.where, this.next));
+    this.paging = el("nav", {class: "paging", hidden: true, "aria-label": `Pages of ${name.replace("-", " ")}`}, this.back, this.where, this.next);
+    this.element = el("div", {}, this.problem, table.element, this.paging);
   }
 
   /** Shows the first page of another list. */
@@ -42,18 +42,21 @@ export class PagedTable {
     try {
       const answer = await this.page(this.tokens.at(-1));
       if (asked !== this.asked) return; // a newer request has replaced this one
-      const rows = answer[this.field];
-      if (rows.length === 0 && this.tokens.length > 1) {
+      const rows = this.rowsOf(answer);
+      if (rows.length === 0 && !answer.nextPageToken && this.tokens.length > 1) {
         this.turn(-1); // the list has ended on the previous page, and is not empty
         return;
       }
       this.nextToken = answer.nextPageToken;
       this.table.update(rows);
-      const first = (this.tokens.length - 1) * PAGE_SIZE + 1;
-      setText(this.where, rows.length ? `page ${this.tokens.length}: ${first} to ${first + rows.length - 1}` : "");
+      const searches = rows.length === 0 && this.nextToken !== "";
+      if (searches) show(this.table.empty, false);
+      setText(this.where, searches ? "Nothing found so far; Next continues the search." : `page ${this.tokens.length}`);
+      show(this.paging, this.tokens.length > 1 || this.nextToken !== "");
       show(this.problem, false);
     } catch (error) {
       if (asked !== this.asked) return;
+      if (error.status === 400) this.table.update([]); // the rows are those of other parameters
       setText(this.problem, error.message);
       show(this.problem, true);
     }
@@ -68,7 +71,7 @@ export class PagedTable {
     for (let i = 0; i < EMPTY_PAGES; i++) {
       answer = await get(this.name, {...this.parameters, pageSize: PAGE_SIZE, pageToken: token});
       token = answer.nextPageToken;
-      if (answer[this.field].length || !token) break;
+      if (this.rowsOf(answer).length || !token) break;
     }
     return answer;
   }

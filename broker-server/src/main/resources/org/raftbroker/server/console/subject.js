@@ -1,8 +1,9 @@
-// One subject: its state and settings, and forms to publish, fetch and watch.
+// One subject: its state, its settings and its groups' positions, and forms to publish, fetch and watch.
 
 import {get, post} from "./api.js";
-import {el, setFacts, setText, show} from "./dom.js";
+import {card, el, LiveTable, setFacts, setText, show} from "./dom.js";
 import {bytes, count, duration, moment, parseSeconds, plural, toBase64} from "./format.js";
+import {addressOfGroup} from "./groups.js";
 import {messageRow, Watch} from "./watch.js";
 
 const PERIOD_MILLIS = 2000;
@@ -13,11 +14,20 @@ export class Subject {
     this.name = name;
     this.facts = el("dl", {class: "facts"});
     this.state = el("p", {class: "hint", role: "status"});
+    this.positions = new LiveTable("Positions of groups", [
+      {name: "Group", cell: (row) => ({text: row.group, href: addressOfGroup(row.group), kind: "name"})},
+      {name: "Next id", number: true, cell: (row) => count(row.nextId)},
+      {name: "Backlog", number: true, cell: (row) => count(row.backlog)},
+      {name: "State", prose: true, cell: stateOf},
+    ], (row) => row.group, "");
+    this.groups = card("positions", "Groups", this.positions.element);
+    show(this.groups, false);
     this.watch = new Watch(name, () => this.refreshSoon());
     this.parts = {publish: this.publishForm(), fetch: this.fetchForm(), subscribe: this.watch.element};
     this.element = el("div", {},
       el("div", {class: "heading"}, el("h1", {class: "subject"}, name), el("a", {href: "#/subjects"}, "All subjects")),
       el("section", {class: "card", "aria-label": "About the subject"}, this.state, this.facts),
+      this.groups,
       el("div", {class: "columns"}, el("div", {}, this.parts.publish, this.parts.fetch), this.parts.subscribe));
     this.watch.start();
     this.load();
@@ -30,7 +40,10 @@ export class Subject {
     try {
       const may = await get("may", {subjects: this.name});
       for (const [action, part] of Object.entries(this.parts)) show(part, may[action]);
-      this.describe(await get("subject", {subject: this.name}));
+      const subject = await get("subject", {subject: this.name});
+      const policy = await get("retention", {subject: this.name});
+      this.describe(subject, policy);
+      this.showPositions((await get("positions", {subject: this.name})).positions, policy);
       show(this.state, false);
       show(this.facts, true);
     } catch (error) {
@@ -50,12 +63,20 @@ export class Subject {
     }, SOON_MILLIS);
   }
 
-  describe(subject) {
-    const settings = subject.settings;
+  showPositions(positions, policy) {
+    const lowest = Math.min(...positions.map((position) => position.nextId));
+    this.positions.update(positions.map((position) => ({...position, holds: policy?.removeSettled && Number(position.nextId) === lowest})));
+    show(this.groups, positions.length > 0);
+  }
+
+  describe(subject, policy) {
+    // A subject's own setting overrides that of its policy.
+    const settings = Object.fromEntries(Object.entries(subject.settings).map(([name, own]) => [name, Number(own) ? own : policy?.limits?.[name] ?? own]));
     const limits = [
       settings.maxMessages !== "0" ? `the newest ${plural(settings.maxMessages, "message")}` : null,
       settings.maxBytes !== "0" ? `the newest ${bytes(settings.maxBytes)}` : null,
       settings.maxAgeSeconds ? `for ${duration(settings.maxAgeSeconds)}` : null,
+      policy?.removeSettled ? "until settled" : null,
     ].filter((limit) => limit);
     setFacts(this.facts, [
       ["Messages", count(subject.messages)],
@@ -64,6 +85,7 @@ export class Subject {
       ["Size on nodes", bytes(subject.storedBytes)],
       ["Archived", subject.archivedId === "0" ? "nothing" : `up to id ${count(subject.archivedId)}`],
       ["Keeps", limits.join(", ") || "everything"],
+      ["Retention policy", policy?.subjects ?? "none"],
       ["Default expiration", settings.defaultExpirationSeconds ? `after ${duration(settings.defaultExpirationSeconds)}` : "none"],
       ["Largest body", settings.maxBodyBytes ? bytes(settings.maxBodyBytes) : "the nodes' limit"],
       ["Shard", String(subject.shard)],
@@ -207,6 +229,12 @@ export class Subject {
     clearTimeout(this.timer);
     this.watch.close();
   }
+}
+
+function stateOf(position) {
+  if (position.stopped) return {text: "stopped by a dead letter", kind: "pill bad"};
+  if (position.backlog === "0") return "has settled everything";
+  return position.holds ? "keeps remove-settled from removing more" : "has work";
 }
 
 /** Returns a unique key. crypto.randomUUID does not exist in pages loaded over plain HTTP. */

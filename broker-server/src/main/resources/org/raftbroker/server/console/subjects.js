@@ -1,6 +1,6 @@
-// All subjects by name, a page at a time.
+// The tree of subjects, one level and one page at a time.
 
-import {el, LiveTable} from "./dom.js";
+import {el, LiveTable, show} from "./dom.js";
 import {bytes, count, moment} from "./format.js";
 import {PagedTable} from "./paging.js";
 
@@ -10,37 +10,66 @@ export function addressOf(subject) {
   return `#/subject/${encodeURIComponent(subject)}`;
 }
 
+function addressOfBranch(prefix) {
+  return prefix ? `#/subjects?prefix=${encodeURIComponent(prefix)}` : "#/subjects";
+}
+
+/** Returns the branches of a page, and then its subjects. */
+function rowsOf(answer) {
+  return [...answer.branches.map((branch) => ({branch})), ...answer.subjects];
+}
+
+function nameOf({branch, subject}) {
+  if (!branch) return {text: subject, href: addressOf(subject), kind: "name"};
+  return {text: `${branch}>`, href: addressOfBranch(branch), kind: "name branch", title: `Open the subjects that start with ${branch}`};
+}
+
+/** Returns a column that is empty for branches. */
+function column(name, cell, number = true) {
+  return {name, number, cell: (row) => (row.branch ? [] : cell(row))};
+}
+
 export class Subjects {
   constructor(parameters) {
     this.search = el("input", {
       id: "search", type: "search", autocomplete: "off", spellcheck: "false", placeholder: "orders.", value: parameters.get("prefix") ?? "",
       oninput: () => this.typed(),
     });
-    this.subjects = new PagedTable("subjects", {prefix: this.search.value}, "subjects", new LiveTable("Subjects", [
-      {name: "Subject", cell: (row) => ({text: row.subject, href: addressOf(row.subject), kind: "name"})},
-      {name: "Messages", number: true, cell: (row) => count(row.messages)},
-      {name: "First id", number: true, cell: (row) => (row.messages === "0" ? "–" : count(row.firstId))},
-      {name: "Last id", number: true, cell: (row) => count(row.lastId)},
-      {name: "Size on nodes", number: true, cell: (row) => bytes(row.storedBytes)},
-      {name: "Last archived", number: true, cell: (row) => (row.archivedId === "0" ? "–" : count(row.archivedId))},
-      {name: "Shard", number: true, cell: (row) => String(row.shard)},
-      {name: "Created", cell: (row) => moment(row.createdAtMillis)},
-    ], (row) => row.subject, "No subject starts with this. The first publish creates a subject."));
+    this.path = el("nav", {class: "path", "aria-label": "Levels of the tree"});
+    this.subjects = new PagedTable("subjects", {}, rowsOf, new LiveTable("Subjects", [
+      {name: "Subject", cell: nameOf},
+      column("Messages", (row) => count(row.messages)),
+      column("First id", (row) => (row.messages === "0" ? "–" : count(row.firstId))),
+      column("Last id", (row) => count(row.lastId)),
+      column("Size on nodes", (row) => bytes(row.storedBytes)),
+      column("Last archived", (row) => (row.archivedId === "0" ? "–" : count(row.archivedId))),
+      column("Shard", (row) => String(row.shard)),
+      column("Created", (row) => moment(row.createdAtMillis), false),
+    ], (row) => row.branch ?? row.subject, "No subject starts with this. The first publish creates a subject."));
     this.element = el("div", {},
       el("div", {class: "heading"},
         el("h1", {}, "Subjects"),
         el("form", {class: "search", role: "search", onsubmit: (event) => this.open(event)},
           el("label", {for: "search"}, "Starts with"), this.search)),
-      el("section", {class: "card", "aria-label": "Subjects"}, this.subjects.element));
-    this.subjects.load();
+      el("section", {class: "card", "aria-label": "Subjects"}, this.path, this.subjects.element));
+    this.list(this.search.value);
+  }
+
+  /** Shows the level of a prefix, with links to the levels above it. */
+  list(prefix) {
+    const tokens = prefix.split(".").slice(0, -1);
+    this.path.replaceChildren(el("a", {href: addressOfBranch("")}, "All subjects"),
+      ...tokens.map((token, i) => el("a", {href: addressOfBranch(`${tokens.slice(0, i + 1).join(".")}.`)}, token)));
+    show(this.path, tokens.length > 0);
+    this.subjects.restart({prefix, oneLevel: true});
   }
 
   typed() {
     clearTimeout(this.typing);
     this.typing = setTimeout(() => {
       const prefix = this.search.value;
-      history.replaceState(null, "", prefix ? `#/subjects?prefix=${encodeURIComponent(prefix)}` : "#/subjects");
-      this.subjects.restart({prefix});
+      history.replaceState(null, "", addressOfBranch(prefix));
+      this.list(prefix);
     }, TYPING_MILLIS);
   }
 

@@ -130,9 +130,12 @@ final class Browser implements AutoCloseable {
     command("POST", "/element/" + element(selector) + "/click", "{}");
   }
 
-  /** Agrees to the open question of {@code confirm()}. */
+  /** Waits for a question of {@code confirm()}, and agrees. */
   void confirm() {
-    command("POST", "/alert/accept", "{}");
+    Awaitility.await()
+        .atMost(TIMEOUT)
+        .ignoreException(IllegalStateException.class)
+        .untilAsserted(() -> command("POST", "/alert/accept", "{}"));
   }
 
   /** Types into an element, like a user. */

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -33,6 +34,7 @@ import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishBatchResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.DescribeGroupRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
@@ -238,7 +240,10 @@ class ConsoleTest {
 
   @Test
   void subjectsAreSearchedAndPaged() {
-    open(1, "/subjects?prefix=orders.");
+    open(1, "/subjects");
+    await("the first level", () -> subjects().contains("orders.>"));
+    screenshot("tree");
+    browser.click("[data-key='orders.'] a");
     await(
         "the first page",
         () -> subjects().size() == PAGE && subjects().get(0).equals("orders.000"));
@@ -306,20 +311,14 @@ class ConsoleTest {
     }
 
     open(1, "/groups");
-    await("it is listed", () -> rows("Groups", 6).equals(List.of("2")));
-    screenshot("groups");
-    browser.click("td a");
+    await("it is listed", () -> rows("Groups", 6).contains("2"));
+    browser.click("[data-key='billing'] a");
     await("its dead letters", () -> rows("Dead letters", 2).equals(List.of("1", "2")));
     browser.click("[title='Read message 1 of console.invoices']");
     await("one is read", () -> browser.text("#letter pre").equals("<b>first</b>"));
-    screenshot("group");
-    browser.screen(360, 740, true);
-    browser.script("document.querySelector('.letters').scrollIntoView()");
-    assertFitsAPhoneAndIsLegible("phone-group");
-    browser.screen(1280, 900, false);
 
     browser.click("[title='Resend message 1 of console.invoices']");
-    await("it is resent", () -> browser.text(".result").endsWith("as id 3"));
+    await("it is resent", () -> browser.text(".letters .result").endsWith("as id 3"));
     browser.click("[title='Drop message 2 of console.invoices']");
     browser.confirm();
     await("none is left", () -> text().contains("No dead letters"));
@@ -327,6 +326,91 @@ class ConsoleTest {
     await("it is paused", () -> browser.text("#pause").equals("Resume"));
     browser.click("#pause");
     await("it is resumed", () -> browser.text(".facts dd").equals("active"));
+  }
+
+  @Test
+  void aGroupShowsWhatWaitsAndResendsTheDeadLettersOfAFilter() throws Exception {
+    String longReason =
+        "550 5.1.1 the recipient's server refused the message; see https://mail.example/errors/"
+            + "0123456789abcdef".repeat(6);
+    PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
+    for (int i = 0; i < 700; i++) {
+      batch.addMessages(message("mail." + i, "hello"));
+    }
+    CountDownLatch ends = new CountDownLatch(1);
+    try (BrokerClient client =
+        BrokerClient.connect("127.0.0.1:" + cluster.node(1).place().grpcPort())) {
+      client
+          .groups()
+          .create("mailer", GroupSettings.newBuilder().addSubjects("mail.>").build())
+          .join();
+      for (String subject : List.of("mail.120", "mail.121", "mail.122", "mail.123")) {
+        cluster.client(1).publish(subject, "fails");
+      }
+      try (Worker worker =
+          client.consume(
+              "mailer",
+              delivery -> {
+                switch (delivery.message().getSubject()) {
+                  case "mail.120" -> delivery.deadLetter(longReason);
+                  case "mail.121", "mail.122" -> delivery.deadLetter("a timeout");
+                  case "mail.123" -> delivery.retry(Duration.ofHours(1), "the mailbox is busy");
+                  default -> ends.await();
+                }
+              })) {
+        open(1, "/group/mailer");
+        await("three have ended", () -> rows("Dead letters", 1).size() == 3);
+        await("one retries", () -> rows("Retrying messages", 5).contains("the mailbox is busy"));
+        cluster.client(1).publish("mail.slow", "hangs");
+        await("one is held", () -> rows("Held messages", 1).equals(List.of("mail.slow")));
+        assertThat(cluster.client(1).broker(BOUND).publishBatch(batch.build()).getResultsCount())
+            .isEqualTo(700);
+        await("the backlog is charted", () -> label(".plot").contains("not settled 702"));
+        assertThat(
+                browser.script("return document.querySelector('#no-worker').offsetHeight").number())
+            .isZero();
+        assertThat(
+                browser
+                    .script("return document.querySelector('.letters .name').offsetHeight")
+                    .number())
+            .as("height of a name beside a long reason")
+            .isLessThan(30);
+        browser.screen(1280, 1500, false);
+        screenshot("group");
+        worker.drain();
+        ends.countDown();
+      }
+      assertThat(cluster.describe(1).getActivity().getDelivered()).isGreaterThanOrEqualTo(5);
+    }
+    await("a warning", () -> text().contains("no worker is connected"));
+    screenshot("group-without-worker");
+    browser.screen(360, 740, true);
+    browser.script("document.querySelector('.letters').scrollIntoView()");
+    assertFitsAPhoneAndIsLegible("phone-group");
+    browser.screen(1280, 900, false);
+
+    browser.type("#letter-reason", "timeout");
+    await("two match", () -> rows("Dead letters", 1).equals(List.of("mail.121", "mail.122")));
+    browser.click("#resend-all");
+    browser.confirm();
+    await("both are resent", () -> text().contains("resent 2 dead letters"));
+    assertThat(
+            cluster
+                .client(1)
+                .admin(BOUND)
+                .describeGroup(DescribeGroupRequest.newBuilder().setName("mailer").build())
+                .getDeadLetters())
+        .isOne();
+
+    open(1, "/subject/mail.123");
+    await("its position", () -> rows("Positions of groups", 3).equals(List.of("2")));
+    screenshot("subject-positions");
+    open(1, "/groups");
+    await("it is marked", () -> rows("Groups", 2).contains("no worker"));
+    screenshot("groups");
+    open(1, "/");
+    await("it is counted", () -> text().contains("without a worker"));
+    screenshot("overview-groups");
   }
 
   @ParameterizedTest

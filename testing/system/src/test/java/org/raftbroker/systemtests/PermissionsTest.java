@@ -217,6 +217,9 @@ class PermissionsTest {
     } while (!token.isEmpty());
 
     assertThat(listed).isEqualTo(visible);
+    var level = ListSubjectsRequest.newBuilder().setPrefix("mixed.").setOneLevel(true).build();
+    assertThat(lister.admin(BOUND).listSubjects(level).getBranchesList())
+        .containsExactly("mixed.1.", "mixed.999.");
   }
 
   @Test
@@ -362,6 +365,9 @@ class PermissionsTest {
         List.of(
             "/metrics",
             "/api/group?name=rival",
+            "/api/workers?group=rival",
+            "/api/retries?group=rival",
+            "/api/positions?subject=rival.orders",
             "/api/dead-letters?group=rival",
             "/api/dead-letter?group=rival&subject=rival.orders&id=1",
             "/api/overview",
@@ -386,8 +392,10 @@ class PermissionsTest {
       browser.press("rbk_wrong" + Browser.ENTER);
       awaitText(browser, "dialog[open]", "unknown or revoked");
       browser.press(key + Browser.ENTER);
-      awaitText(browser, "main", "acme.orders");
+      awaitText(browser, "main", "acme.>");
       assertThat(browser.text("body")).contains("key:acme").doesNotContain("rival", "Overview");
+      browser.click("main td a");
+      awaitText(browser, "main", "acme.orders");
       browser.click("main td a");
       awaitText(browser, "main", "Last id");
       assertThat(browser.text("main")).contains("Fetch").doesNotContain("Publish");
