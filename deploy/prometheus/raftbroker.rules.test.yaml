@@ -930,6 +930,24 @@ tests:
               runbook: "docs/operations.md#a-group-has-dead-letters"
       - {alertname: RaftBrokerGroupHasDeadLetters, eval_time: 20m, exp_alerts: []}
 
+  - name: "RaftBrokerGroupLosesMessages: 7 are removed during a change of leader; another group is created again"
+    interval: 1m
+    input_series:
+      - {series: 'broker_group_removed_messages_total{job="raftbroker", instance="n1:1", group="billing", shard="0"}', values: '5x9 stale'}
+      - {series: 'broker_group_removed_messages_total{job="raftbroker", instance="n2:1", group="billing", shard="0"}', values: '_x10 12x70'}
+      - {series: 'broker_group_removed_messages_total{job="raftbroker", instance="n1:1", group="mail", shard="0"}', values: '3x9 0x70'}
+    alert_rule_test:
+      - {alertname: RaftBrokerGroupLosesMessages, eval_time: 11m, exp_alerts: []}
+      - alertname: RaftBrokerGroupLosesMessages
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, group: billing}
+            exp_annotations:
+              summary: "Group billing of raftbroker loses messages"
+              description: "Messages that were removed in the last hour before the group had settled them: 7."
+              runbook: "docs/operations.md#a-group-loses-messages"
+      - {alertname: RaftBrokerGroupLosesMessages, eval_time: 75m, exp_alerts: []}
+
   # --- JVM -----------------------------------------------------------------------------------------------------------
 
   - name: "RaftBrokerHeapFull: 95 % remain after a full collection"

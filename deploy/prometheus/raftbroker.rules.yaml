@@ -366,6 +366,21 @@ groups:
           summary: Group {{ $labels.group }} of {{ $labels.job }} has dead letters
           description: "Dead letters that wait to be resent or dropped: {{ $value | humanize }}."
           runbook: docs/operations.md#a-group-has-dead-letters
+      # Not increase(): the count moves to another instance with the leader, and a new series has no increase. It waits for longer than
+      # 3 minutes, because a group that is created again counts from 0.
+      - alert: RaftBrokerGroupLosesMessages
+        expr: >-
+          sum by (job, group) (
+            max by (job, group, shard) (max_over_time(broker_group_removed_messages_total[3m]))
+            - min by (job, group, shard) (min_over_time(broker_group_removed_messages_total[1h]))
+          ) > 0
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Group {{ $labels.group }} of {{ $labels.job }} loses messages
+          description: "Messages that were removed in the last hour before the group had settled them: {{ $value | humanize }}."
+          runbook: docs/operations.md#a-group-loses-messages
 
   - name: raftbroker-disk-and-archive
     rules:
