@@ -14,6 +14,7 @@ class CommandsTest {
   @Test
   void wrongOptionsAreRefusedWithTheReason() {
     assertRefused(new Chaos(), "'0' is not a whole number from 1 to 2147483647", "--seconds", "0");
+    assertRefused(new Soak(), "'0' is not a whole number", "--jobs", "0");
     assertRefused(new Power(), "Unknown option: '--cut=3'", "--cut=3");
     assertRefused(new Scale(), "2 nodes and 24 shards: needs 3 to 40 nodes", "--nodes", "2");
     assertRefused(new Scale(), "10000 subscribers, but only 10 subjects", "--subjects", "10");

@@ -3,8 +3,6 @@ package org.raftbroker.systemtests;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
-import java.io.RandomAccessFile;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -27,25 +25,13 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
 
   @Override
   public void beforeEach(ExtensionContext context) {
-    assumeTrue(
-        "root".equals(System.getProperty("user.name"))
-            && Files.exists(Path.of("/dev/loop-control")),
-        "skipped: needs root and loop devices");
+    assumeTrue(LoopDisk.isAvailable(), "skipped: needs root and loop devices");
   }
 
   /** Returns the place with its data on a new disk. */
   NodePlace onOwnDisk(NodePlace place, int mebibytes) {
     Path mount = place.dataDirectory();
-    String image = mount + ".image";
-    try (RandomAccessFile file = new RandomAccessFile(image, "rw")) {
-      file.setLength((long) mebibytes << 20);
-      Files.createDirectories(mount);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-    Command.run(List.of("mkfs.ext4", "-q", "-m", "0", image));
-    Command.run(List.of("mount", "-o", "loop", image, mount.toString()));
-    mountByNode.put(place.id(), mount);
+    mountByNode.put(place.id(), LoopDisk.mountAt(mount, mebibytes).mount());
     return place.withDataDirectory(mount.resolve("data"));
   }
 
@@ -88,8 +74,7 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
   @Override
   public void afterEach(ExtensionContext context) {
     thaw();
-    // Lazily, because the nodes may end later than this method.
-    mountByNode.values().forEach(one -> Command.run(List.of("umount", "--lazy", one.toString())));
+    mountByNode.values().forEach(mount -> new LoopDisk(mount).unmount());
     mountByNode.clear();
   }
 }

@@ -15,7 +15,7 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
  *
  * @param liveHeapBytes used heap right after a garbage collection
  */
-public record Usage(long residentBytes, long liveHeapBytes, long threads) {
+public record Usage(long residentBytes, long liveHeapBytes, long threads, long openFiles) {
   // Matches one line for each generation. Some collectors print one line for the whole heap.
   private static final Pattern USED = Pattern.compile("total \\d+K, used (\\d+)K");
 
@@ -26,7 +26,11 @@ public record Usage(long residentBytes, long liveHeapBytes, long threads) {
    */
   public static Usage of(BrokerProcess node) {
     long liveHeapBytes = liveHeapBytes(node.pid());
-    return new Usage(node.residentBytes(), liveHeapBytes, threads(node.pid()));
+    return new Usage(
+        node.residentBytes(),
+        liveHeapBytes,
+        entries(node.pid(), "task"),
+        entries(node.pid(), "fd"));
   }
 
   /** Returns the processor time since the node's start, without disturbing the node. */
@@ -36,9 +40,9 @@ public record Usage(long residentBytes, long liveHeapBytes, long threads) {
         .orElseThrow(() -> new IllegalStateException("no processor time of " + node.id()));
   }
 
-  private static long threads(long pid) {
-    try (Stream<Path> tasks = Files.list(Path.of("/proc/" + pid + "/task"))) {
-      return tasks.count();
+  private static long entries(long pid, String directory) {
+    try (Stream<Path> entries = Files.list(Path.of("/proc/" + pid, directory))) {
+      return entries.count();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

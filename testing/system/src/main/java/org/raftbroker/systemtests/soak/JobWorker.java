@@ -1,0 +1,53 @@
+package org.raftbroker.systemtests.soak;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.Worker;
+import org.raftbroker.client.WorkerOptions;
+
+/** A worker that marks jobs as done, in a process that ends with its standard input. */
+public final class JobWorker {
+  private static final int CONCURRENCY = 128;
+
+  private JobWorker() {}
+
+  public static Process start(Path board, List<String> nodes, Path log) throws IOException {
+    return new ProcessBuilder(
+            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            "-Xmx128m",
+            "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1",
+            "-cp",
+            System.getProperty("java.class.path"),
+            JobWorker.class.getName(),
+            board.toString(),
+            String.join(",", nodes))
+        .redirectErrorStream(true)
+        .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
+        .start();
+  }
+
+  /** Takes the arguments that {@link #start} passes. */
+  public static void main(String[] args) throws IOException, InterruptedException {
+    JobBoard board = new JobBoard(Path.of(args[0]));
+    try (BrokerClient broker = BrokerClient.connect(args[1].split(",", -1));
+        Worker worker =
+            broker.consume(
+                WorkerOptions.of(Jobs.GROUP).withConcurrency(CONCURRENCY),
+                delivery -> {
+                  if (board.isFailing()) {
+                    // Not an exception, because the client would log each one.
+                    delivery.retry(Duration.ZERO, "the database is down");
+                  } else {
+                    board.markDone(Jobs.number(delivery.message().getBody()));
+                  }
+                })) {
+      System.in.transferTo(OutputStream.nullOutputStream());
+      worker.drain();
+    }
+  }
+}

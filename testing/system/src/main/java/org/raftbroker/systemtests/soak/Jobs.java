@@ -1,0 +1,93 @@
+package org.raftbroker.systemtests.soak;
+
+import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.raftbroker.client.Publisher;
+
+/**
+ * Publishes numbered jobs, each on a new subject, as fast as workers do them. One thread runs it;
+ * any thread may stop it and read its count.
+ */
+public final class Jobs {
+  public static final String GROUP = "jobs";
+  public static final String SUBJECTS = "jobs.>";
+
+  /** Five million of them are 20 GiB. */
+  public static final int BODY_BYTES = 4_300;
+
+  /** A twelfth of a disk of 1 GiB. */
+  private static final int MAX_BACKLOG = 20_000;
+
+  private static final Duration MAX_STANDSTILL = Duration.ofMinutes(3);
+  private static final Duration POLL = Duration.ofMillis(20);
+
+  private final JobBoard board;
+  private final List<Integer> open = new ArrayList<>();
+  private final CompletableFuture<Void> refused = new CompletableFuture<>();
+  private volatile int published;
+  private volatile boolean stopped;
+
+  public Jobs(JobBoard board) {
+    this.board = board;
+  }
+
+  /** Returns the number of the job with this body. */
+  static int number(ByteString body) {
+    return body.asReadOnlyByteBuffer().getInt();
+  }
+
+  /** Publishes until the limit or {@link #stop}, and returns when every job is done. */
+  public void run(Publisher publisher, int limit, int seed)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    SplittableRandom random = new SplittableRandom(seed);
+    byte[] body = new byte[BODY_BYTES];
+    for (int job = 0; job < limit && !stopped; job++) {
+      awaitFewerThan(MAX_BACKLOG);
+      random.nextBytes(body);
+      ByteBuffer.wrap(body).putInt(job);
+      open.add(job);
+      var unused =
+          publisher
+              .publish("jobs." + job, ByteString.copyFrom(body))
+              .exceptionally(
+                  failure -> {
+                    refused.completeExceptionally(failure);
+                    return 0L;
+                  });
+      published = job + 1;
+    }
+    awaitFewerThan(1);
+  }
+
+  private void awaitFewerThan(int jobs)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    long deadlineNanos = System.nanoTime() + MAX_STANDSTILL.toNanos();
+    while (open.size() >= jobs && !refused.isDone()) {
+      if (System.nanoTime() - deadlineNanos > 0) {
+        throw new TimeoutException(
+            "%s jobs are still not done after %s s; the first is jobs.%s"
+                .formatted(open.size(), MAX_STANDSTILL.toSeconds(), open.get(0)));
+      }
+      Thread.sleep(POLL.toMillis());
+      open.removeIf(board::isDone);
+    }
+    if (refused.isDone()) {
+      refused.get();
+    }
+  }
+
+  public void stop() {
+    stopped = true;
+  }
+
+  public int published() {
+    return published;
+  }
+}

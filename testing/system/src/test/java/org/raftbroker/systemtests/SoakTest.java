@@ -1,0 +1,21 @@
+package org.raftbroker.systemtests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** One round of {@code testing/soak}, which is too short to show whether resources grow. */
+@Tag("system")
+@Tag("slow")
+class SoakTest {
+  @Test
+  void everyJobIsDoneAndForgottenWhileHandlersAWorkerAndANodeFail() throws Exception {
+    assumeTrue(LoopDisk.isAvailable(), "skipped: needs root and loop devices");
+
+    String printed = Shell.run("testing/soak --seconds 1");
+
+    assertThat(printed).contains("all handlers fail", "killing a worker", "killing node");
+  }
+}
