@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -140,7 +141,8 @@ public final class Soak implements Callable<Integer> {
       return 2;
     }
     try {
-      Files.writeString(chart, ""); // fails now, not after an hour
+      // Fails now, not after an hour.
+      Files.writeString(chart, "", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
     } catch (IOException e) {
       System.err.println("cannot write --chart " + chart + ": " + e);
       return 2;

@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
@@ -16,8 +17,7 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
  * @param liveHeapBytes used heap right after a garbage collection
  */
 public record Usage(long residentBytes, long liveHeapBytes, long threads, long openFiles) {
-  // Matches one line for each generation. Some collectors print one line for the whole heap.
-  private static final Pattern USED = Pattern.compile("total \\d+K, used (\\d+)K");
+  private static final Pattern TOTAL = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
   /**
    * Makes the node collect its garbage, and measures its resources.
@@ -48,14 +48,14 @@ public record Usage(long residentBytes, long liveHeapBytes, long threads, long o
     }
   }
 
+  /** Collects and counts in one pause, so that a busy node's new garbage does not count. */
   private static long liveHeapBytes(long pid) {
-    String unused = jcmd(pid, "GC.run");
-    String info = jcmd(pid, "GC.heap_info");
-    long kib = USED.matcher(info).results().mapToLong(m -> Long.parseLong(m.group(1))).sum();
-    if (kib == 0) {
-      throw new IllegalStateException("jcmd does not say how full the heap is: " + info);
+    String histogram = jcmd(pid, "GC.class_histogram");
+    Matcher total = TOTAL.matcher(histogram);
+    if (!total.find()) {
+      throw new IllegalStateException("jcmd does not say how full the heap is: " + histogram);
     }
-    return kib << 10;
+    return Long.parseLong(total.group(1));
   }
 
   private static String jcmd(long pid, String command) {
