@@ -88,7 +88,7 @@ final class SubjectReport {
     boolean removesSettled = policy != null && policy.getRemoveSettled();
     if (positions.isEmpty()) {
       return List.of(
-          "groups: none" + (removesSettled ? ", so remove-settled removes nothing" : ""));
+          "groups: none" + (removesSettled ? "; remove-settled needs a group" : ""));
     }
     List<String> lines = new ArrayList<>();
     for (Position position : positions) {

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.raftbroker.systemtests.SecuredCluster.BOUND;
 
+import org.raftbroker.proto.admin.SetRetentionRequest;
+import org.raftbroker.proto.admin.DeleteRetentionRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.grpc.CallOptions;
@@ -122,7 +124,7 @@ class PermissionsTest {
         "payroll",
         GroupSettings.newBuilder().addSubjects("other.>").addSubjects("payroll"));
     Set<String> answerInPart =
-        Set.of("PublishBatch", "PublishStream", "ListSubjects", "ListGroups");
+        Set.of("PublishBatch", "PublishStream", "ListSubjects", "ListGroups", "ListRetention");
     assertThat(
             other.admin(BOUND).listGroups(ListGroupsRequest.getDefaultInstance()).getGroupsList())
         .isEmpty();
@@ -170,6 +172,10 @@ class PermissionsTest {
       seek.getStartBuilder().setNow(true);
     } else if (request instanceof DeadLetterRequest.Builder letter) {
       letter.setId(1);
+    } else if (request instanceof SetRetentionRequest.Builder set) {
+      set.getPolicyBuilder().setSubjects("payroll");
+    } else if (request instanceof DeleteRetentionRequest.Builder delete) {
+      delete.setSubjects("payroll");
     }
     return Refusal.of(
         () ->
