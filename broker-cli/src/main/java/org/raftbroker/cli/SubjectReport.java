@@ -87,8 +87,7 @@ final class SubjectReport {
     long lowest = positions.stream().mapToLong(Position::getNextId).min().orElse(0);
     boolean removesSettled = policy != null && policy.getRemoveSettled();
     if (positions.isEmpty()) {
-      return List.of(
-          "groups: none" + (removesSettled ? "; remove-settled needs a group" : ""));
+      return List.of("groups: none" + (removesSettled ? "; remove-settled needs a group" : ""));
     }
     List<String> lines = new ArrayList<>();
     for (Position position : positions) {

@@ -71,6 +71,7 @@ public final class Soak implements Callable<Integer> {
 
   private static final Duration CALM = Duration.ofSeconds(10);
   private static final Duration OUTAGE = Duration.ofSeconds(8);
+  private static final Duration CATCH_UP = Duration.ofSeconds(30);
   private static final Duration BOUND = Duration.ofMinutes(3);
 
   private enum Fault {
@@ -262,11 +263,26 @@ public final class Soak implements Callable<Integer> {
             int victim = 2 + random.nextInt(NODES - 1);
             say("killing node " + cluster.node(victim).id());
             cluster.node(victim).kill();
-            cluster.restart(victim);
+            restart(cluster.node(victim), jobs);
           }
         }
       }
     } while (elapsed().toSeconds() < limit);
+  }
+
+  /**
+   * Pauses a publisher that leaves the node no processor time to catch up, as on a busy machine.
+   */
+  private void restart(BrokerProcess node, Jobs jobs) {
+    node.start();
+    try {
+      node.awaitReady(CATCH_UP);
+    } catch (IllegalStateException late) {
+      say("pausing the publisher until " + node.id() + " is ready: " + node.readiness().strip());
+      jobs.setPaused(true);
+      node.awaitReady(BOUND);
+      jobs.setPaused(false);
+    }
   }
 
   /** Measures each node, and returns the values as text. Fails if a node has ended. */

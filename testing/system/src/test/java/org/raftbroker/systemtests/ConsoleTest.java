@@ -322,6 +322,7 @@ class ConsoleTest {
     browser.click("[title='Drop message 2 of console.invoices']");
     browser.confirm();
     await("none is left", () -> text().contains("No dead letters"));
+    browser.script("window.scrollTo(0, 0)");
     browser.click("#pause");
     await("it is paused", () -> browser.text("#pause").equals("Resume"));
     browser.click("#pause");
@@ -375,7 +376,7 @@ class ConsoleTest {
                     .number())
             .as("height of a name beside a long reason")
             .isLessThan(30);
-        browser.screen(1280, 1500, false);
+        browser.screen(1280, 1370, false);
         screenshot("group");
         worker.drain();
         ends.countDown();

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.raftbroker.systemtests.SecuredCluster.BOUND;
 
-import org.raftbroker.proto.admin.SetRetentionRequest;
-import org.raftbroker.proto.admin.DeleteRetentionRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.grpc.CallOptions;
@@ -55,12 +53,14 @@ import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.CreateGroupRequest;
 import org.raftbroker.proto.admin.DeadLetterRequest;
+import org.raftbroker.proto.admin.DeleteRetentionRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListGroupsRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
 import org.raftbroker.proto.admin.SeekGroupRequest;
+import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.systemtests.cluster.NodeClient;
 

@@ -13,7 +13,7 @@ import org.raftbroker.client.Publisher;
 
 /**
  * Publishes numbered jobs, each on a new subject, as fast as workers do them. One thread runs it;
- * any thread may stop it and read its count.
+ * any thread may pause or stop it and read its count.
  */
 public final class Jobs {
   public static final String GROUP = "jobs";
@@ -32,6 +32,7 @@ public final class Jobs {
   private final List<Integer> open = new ArrayList<>();
   private final CompletableFuture<Void> refused = new CompletableFuture<>();
   private volatile int published;
+  private volatile boolean paused;
   private volatile boolean stopped;
 
   public Jobs(JobBoard board) {
@@ -49,6 +50,9 @@ public final class Jobs {
     SplittableRandom random = new SplittableRandom(seed);
     byte[] body = new byte[BODY_BYTES];
     for (int job = 0; job < limit && !stopped; job++) {
+      while (paused && !stopped) {
+        Thread.sleep(POLL.toMillis());
+      }
       awaitFewerThan(MAX_BACKLOG);
       random.nextBytes(body);
       ByteBuffer.wrap(body).putInt(job);
@@ -81,6 +85,10 @@ public final class Jobs {
     if (refused.isDone()) {
       refused.get();
     }
+  }
+
+  public void setPaused(boolean paused) {
+    this.paused = paused;
   }
 
   public void stop() {
