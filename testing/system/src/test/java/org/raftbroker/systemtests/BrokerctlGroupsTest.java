@@ -195,6 +195,24 @@ class BrokerctlGroupsTest {
   }
 
   @Test
+  void aRetentionPolicyShowsWhatItRemovesBeforeItDoes() {
+    for (int i = 0; i < 3; i++) {
+      node.publish("ctl.kept.a", "x");
+    }
+
+    assertThatThrownBy(() -> ctl("retention set ctl.kept.> --max-messages 1"))
+        .hasMessageContaining("covers 1 subject, and would remove 2 messages")
+        .hasMessageContaining("add --yes");
+    ctl("retention set ctl.kept.> --max-messages 1 --yes");
+
+    Awaitility.await()
+        .atMost(BOUND)
+        .untilAsserted(
+            () -> assertThat(ctl("subjects describe ctl.kept.a")).contains("messages: 1"));
+    ctl("retention delete ctl.kept.>");
+  }
+
+  @Test
   void aPatternResumesAfterAPrintedPosition() {
     ctl("publish ctl.events.a first --expected-last-id 0 --deliver-after 5m");
     assertThatThrownBy(() -> ctl("publish ctl.events.a again --expected-last-id 0"))
