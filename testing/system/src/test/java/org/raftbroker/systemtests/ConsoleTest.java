@@ -376,7 +376,7 @@ class ConsoleTest {
                     .number())
             .as("height of a name beside a long reason")
             .isLessThan(30);
-        browser.screen(1280, 1370, false);
+        browser.screen(1280, 1500, false);
         screenshot("group");
         worker.drain();
         ends.countDown();
