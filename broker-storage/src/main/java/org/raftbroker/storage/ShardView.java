@@ -1,7 +1,5 @@
 package org.raftbroker.storage;
 
-import org.raftbroker.storage.Changes.SizeMark;
-import org.raftbroker.storage.Changes.ReservedRange;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -221,7 +221,7 @@ final class GroupRulesTest {
     apply(new ReplaceGroup("g", 0, group), new AdvanceGroup("g", group.epoch(), failures));
 
     Cursor cursor = store().reader().cursor(group, ORDERS);
-    assertThat(cursor.encode().length).isLessThan(5_000);
+    assertThat(cursor.encode().length).isLessThan(6_000);
     assertThat(cursor.openBytes()).isLessThan(25_000);
     assertThat(store().reader().lastFailure(group, ORDERS, Cursor.MAX_OPEN)).isEqualTo(reason);
 

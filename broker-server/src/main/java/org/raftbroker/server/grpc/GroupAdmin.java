@@ -256,17 +256,7 @@ record GroupAdmin(Groups groups) {
     int limit = filter.matchesAll() ? pageSize : SubjectAdmin.MAX_PAGE_SIZE;
     SubjectId after =
         request.getPageToken().isEmpty() ? filter.start() : letterIn(request.getPageToken());
-    return groups
-        .get(request.getGroup())
-        // Reasons often quote the message, so seeing the subjects is not enough.
-        .thenApply(
-            group ->
-                permitted(
-                    caller,
-                    caller.mayDoAll(Action.ADMINISTER, group.patterns())
-                        ? Action.ADMINISTER
-                        : Action.CONSUME,
-                    group))
+    return inspected(caller, request.getGroup())
         .thenCompose(group -> groups.deadLetters(group, after, limit))
         .thenApply(
             read -> {

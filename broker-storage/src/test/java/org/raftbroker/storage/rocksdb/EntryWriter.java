@@ -1,6 +1,7 @@
 package org.raftbroker.storage.rocksdb;
 
 import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

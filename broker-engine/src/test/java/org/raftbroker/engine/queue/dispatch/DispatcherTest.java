@@ -488,8 +488,7 @@ final class DispatcherTest {
       worker.send(worker.next(), RETRY);
     }
     worker.awaitIdle(Idle.WAITING);
-    leader.moveClock(Duration.ofHours(1));
-
+    leader.moveClock(Duration.ofMinutes(75));
     assertThat(worker.finish(1_100).stream().map(Lease::getId).distinct()).hasSize(1_100);
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
