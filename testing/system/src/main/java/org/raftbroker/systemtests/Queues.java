@@ -1,5 +1,6 @@
 package org.raftbroker.systemtests;
 
+import org.raftbroker.proto.admin.RetentionPolicy;
 import com.google.protobuf.ByteString;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -82,6 +83,11 @@ public final class Queues implements Callable<Integer> {
           "Instead, fails so many messages of one group, and measures how that delays another. A million take five minutes.")
   private int failures;
 
+  @Option(
+      names = "--reminders",
+      description = "Instead, measures how late reminders are beside so many settled subjects as --subjects says.")
+  private boolean reminders;
+
   @Option(names = "--help", usageHelp = true, description = "Prints this text.")
   boolean help;
 
@@ -120,7 +126,11 @@ public final class Queues implements Callable<Integer> {
         clients.add(BrokerClient.connect(nodes.toArray(String[]::new)));
         Collections.rotate(nodes, 1);
       }
-      passed = failures > 0 ? new FailingGroup(cluster, clients, out).passes(failures) : measure();
+      if (reminders) {
+        passed = new Reminders(cluster, client(), out).passes(manySubjects);
+      } else {
+        passed = failures > 0 ? new FailingGroup(cluster, clients, out).passes(failures) : measure();
+      }
     } finally {
       clients.forEach(BrokerClient::close);
       DirectoryTree.delete(directory);
@@ -129,6 +139,7 @@ public final class Queues implements Callable<Integer> {
   }
 
   private boolean measure() throws Exception {
+    client().retention().set(RetentionPolicy.newBuilder().setSubjects("jobs.>").setRemoveSettled(true).build()).join();
     publish(MESSAGES, i -> "many." + i % SUBJECTS);
     publish(MESSAGES / 3, i -> "one");
     boolean passed =
@@ -140,6 +151,7 @@ public final class Queues implements Callable<Integer> {
                     40_000,
                     true,
                     () -> rate("many.>", 1, MESSAGES)),
+                new Figure("the same with --remove-settled", "/s", 40_000, true, this::rateWithRemoval),
                 new Figure(
                     "8 workers, 1,000 subjects, batch size 10",
                     "/s",
@@ -290,6 +302,12 @@ public final class Queues implements Callable<Integer> {
           }
           return messages / (millisSince(beginNanos) / 1_000);
         });
+  }
+
+  private double rateWithRemoval() throws Exception {
+    String prefix = "jobs." + groups + ".";
+    publish(MESSAGES, i -> prefix + i % SUBJECTS);
+    return rate(prefix + ">", 1, MESSAGES);
   }
 
   private double latency() throws Exception {
