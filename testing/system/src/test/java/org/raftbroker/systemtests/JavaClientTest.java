@@ -121,14 +121,14 @@ class JavaClientTest {
       assertThat(groups.deadLetters("java")).map(DeadLetter::getId).containsExactly(2L);
       groups.dropDeadLetter("java", "java.work", 2).join();
       assertThat(groups.deadLetters("java")).isEmpty();
-      groups.seek("java", "java.work", 2).join();
-      assertThat(next.call()).isEqualTo("DEAD_LETTER 2 null false");
+      groups.seek("java", "java.work", 1).join();
+      assertThat(next.call()).isEqualTo("DEAD_LETTER 1 null false");
       groups.seek("java", GroupStart.newBuilder().setEarliest(true).build()).join();
       assertThat(next.call()).isEqualTo("DEAD_LETTER 1 null false");
 
       worker.drain();
       worker.await();
-      groups.update("java", GroupSettings.newBuilder().setPaused(true).build()).join();
+      groups.pause("java").join();
       assertThat(groups.list().filter(group -> group.getSettings().getPaused()))
           .map(GroupDescription::getName)
           .contains("java");
