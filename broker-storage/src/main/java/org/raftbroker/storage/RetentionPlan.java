@@ -33,7 +33,9 @@ public record RetentionPlan(long upToId, boolean forgets) {
         archive.open()
             ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
             : state.stored().messages() == 0 && !state.isRemovalDue();
-    if (isEmpty
+    // A recovery from the archive loses the floors, and must still begin above all new ids.
+    boolean isLow = !archive.open() || state.lastId() <= archive.idFloor() + ArchiveState.MAX_BACKLOG_IDS / 2;
+    if (isEmpty && isLow
         && isOver(policy.forgetAfterSeconds(), idleMillis)
         && known.settings().equals(SubjectSettings.DEFAULT)
         && !isNeeded(known.subject(), state, groups)) {

@@ -108,6 +108,9 @@ final class Sweeper {
             step();
           } catch (StoreException e) {
             retry(e); // the replica has stopped, and has reported why
+          } catch (RuntimeException e) {
+            retry(e);
+            throw e;
           }
         });
   }

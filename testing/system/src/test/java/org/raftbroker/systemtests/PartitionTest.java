@@ -1,5 +1,14 @@
 package org.raftbroker.systemtests;
 
+import static org.awaitility.Awaitility.await;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.client.WorkerOptions;
+import org.raftbroker.client.MessageHandler;
+import org.raftbroker.client.BrokerClient;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.Collections;
+import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -74,6 +83,47 @@ class PartitionTest {
       assertThat(load.subscribersBrokenOff()).as("subscribers that lost their stream").isEmpty();
       Ending.good(load, reporter);
     }
+  }
+
+  /** The cut-off leader kept its worker content until the next leader had given its batch away. */
+  @Test
+  void twoWorkersNeverOverlapOnASubject() throws InterruptedException {
+    PrivateNetwork net = PrivateNetwork.create(3);
+    network = net;
+    List<NodePlace> places = IntStream.rangeClosed(1, 3).mapToObj(n -> net.place(n, directory)).toList();
+    LocalCluster cluster = own.startAt(places, new ClusterSpec(3, 1, ""), directory);
+    int isolated = cluster.leaderOf(0);
+    List<String> nodes = new ArrayList<>(places.stream().map(place -> place.clientHost() + ":" + place.grpcPort()).toList());
+    Collections.rotate(nodes, 1 - isolated);
+    AtomicInteger running = new AtomicInteger();
+    AtomicInteger overlaps = new AtomicInteger();
+    List<Long> started = new CopyOnWriteArrayList<>();
+    MessageHandler handler =
+        delivery -> {
+          overlaps.addAndGet(running.getAndIncrement());
+          try {
+            started.add(delivery.message().getId());
+            Thread.sleep(150);
+          } finally {
+            running.decrementAndGet();
+          }
+        };
+
+    try (BrokerClient atLeader = BrokerClient.connect(nodes.toArray(String[]::new));
+        BrokerClient elsewhere = BrokerClient.connect(nodes.get(1), nodes.get(2))) {
+      elsewhere.groups().create("g", GroupSettings.newBuilder().addSubjects("ledger").setMaxBatchSize(100).build()).join();
+      IntStream.range(0, 100).forEach(i -> elsewhere.publish("ledger", ByteString.EMPTY).join());
+      var unused = atLeader.consume(WorkerOptions.of("g"), handler);
+      await().atMost(BOUND).until(() -> !started.isEmpty());
+      unused = elsewhere.consume(WorkerOptions.of("g"), handler);
+
+      net.isolate(isolated);
+      await().atMost(BOUND).until(() -> started.contains(100L));
+      net.heal(isolated);
+    }
+
+    assertThat(overlaps).hasValue(0);
+    assertThat(started).as("the first worker keeps its batch").isSorted();
   }
 
   @AfterEach

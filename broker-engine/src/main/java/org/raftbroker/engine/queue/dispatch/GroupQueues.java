@@ -28,9 +28,9 @@ final class GroupQueues {
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * Most wakeups that wait for the thread: about two megabytes. Beyond them, it reads the store.
+   * Most wakeups that wait for the thread: some megabytes. Beyond them, it reads the store.
    */
-  private static final int MAX_WAKEUPS = 8_192;
+  private static final int MAX_WAKEUPS = 16_384;
 
   final LeaderTerm term;
 
