@@ -1,5 +1,6 @@
 package org.raftbroker.simulation;
 
+import org.jspecify.annotations.Nullable;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -97,6 +98,9 @@ final class Checker {
     final long leaseNanos;
     final boolean isDurable;
     long untilNanos;
+
+    /** A replaced leader may grant anything, as long as no worker still listens to it. */
+    @Nullable Violation violation;
 
     Grant(long leaseMillis, boolean isDurable, long nowNanos) {
       this.leaseNanos = TimeUnit.MILLISECONDS.toNanos(leaseMillis);
@@ -246,26 +250,30 @@ final class Checker {
           "to",
           attach.getWorker().getName());
       // A pause may have separated the grant from its frame, but it extends the lease as well.
-      grants.put(
-          first.getToken(), new Grant(batch.getLeaseMillis(), attach.getDurable(), world.nanos()));
+      Grant grant = new Grant(batch.getLeaseMillis(), attach.getDurable(), world.nanos());
+      grants.put(first.getToken(), grant);
       if (batch.getAlone() && !attach.getWorker().getReportsStart()) {
         history(new Job(group, first)).evidence++;
       }
-      batch.getMessagesList().forEach(message -> checkGrant(leader, group, message));
       if (leader.id.equals(leaders.get(attach.getShard()))) {
+        checkBatch(leader, group, batch);
         checkNotPaused(group, attach.getShard());
+        continue;
       }
-      if (!settings(group).getUnordered()) {
-        of(first.getSubject())
-            .headMap(first.getId())
-            .values()
-            .forEach(
-                earlier ->
-                    Violation.unless(
-                        isFinished(group, earlier),
-                        "a message overtakes an earlier one",
-                        new Job(group, first),
-                        earlier.id()));
+      try {
+        checkBatch(leader, group, batch);
+      } catch (Violation ifReceived) {
+        grant.violation = ifReceived;
+      }
+    }
+  }
+
+  private void checkBatch(Node leader, String group, DispatchedBatch batch) {
+    batch.getMessagesList().forEach(message -> checkGrant(leader, group, message));
+    Lease first = batch.getMessages(0).getLease();
+    if (!settings(group).getUnordered()) {
+      for (StoredMessage earlier : of(first.getSubject()).headMap(first.getId()).values()) {
+        Violation.unless(isFinished(group, earlier), "a message overtakes an earlier one", new Job(group, first), earlier.id());
       }
     }
   }
@@ -358,6 +366,9 @@ final class Checker {
   /** Records that a worker has received a lease, and relies on it until {@link #lettingGo}. */
   void holding(String group, String worker, Lease lease) {
     Grant own = grant(lease.getToken());
+    if (own.violation != null) {
+      throw own.violation;
+    }
     if (!isValid(own, lease)) {
       return;
     }
