@@ -115,6 +115,11 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
     }
   }
 
+  @Override
+  public void warned(String warning) {
+    parent.terminal.note(warning);
+  }
+
   /** Explains a pause once, and again only if its reason changes. */
   @Override
   public void status(GroupStatus status) {
@@ -134,7 +139,7 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
       case WAITING -> "messages wait for their retry or their delay";
       case SUBJECTS_BUSY -> "other workers hold all subjects that have messages";
       case SEARCHING -> "a leader is still searching the subjects for messages";
-      case NEW_LEADER -> "a new leader waits up to 5 s for the other workers";
+      case NEW_LEADER -> "a new leader waits up to 10 s for the other workers";
       case PAUSED -> group + " is paused; see 'brokerctl groups resume " + group + "'";
       case NO_QUORUM -> "a shard has no leader; see 'brokerctl cluster'";
       case WORKER_BUSY, IDLE_UNSPECIFIED, UNRECOGNIZED -> null;

@@ -34,8 +34,10 @@ public record RetentionPlan(long upToId, boolean forgets) {
             ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
             : state.stored().messages() == 0 && !state.isRemovalDue();
     // A recovery from the archive loses the floors, and must still begin above all new ids.
-    boolean isLow = !archive.open() || state.lastId() <= archive.idFloor() + ArchiveState.MAX_BACKLOG_IDS / 2;
-    if (isEmpty && isLow
+    boolean isLow =
+        !archive.open() || state.lastId() <= archive.idFloor() + ArchiveState.MAX_BACKLOG_IDS / 2;
+    if (isEmpty
+        && isLow
         && isOver(policy.forgetAfterSeconds(), idleMillis)
         && known.settings().equals(SubjectSettings.DEFAULT)
         && !isNeeded(known.subject(), state, groups)) {

@@ -325,7 +325,10 @@ public final class Applier {
     if (message.expectedLastId() != NewMessage.ANY_HEAD) {
       SubjectState known = known(subject);
       long head = known == null ? 0 : known.lastId();
-      boolean isFirst = message.expectedLastId() == 0 && known != null && (known.isUnused() || head == backlog.state().idFloor());
+      boolean isFirst =
+          message.expectedLastId() == 0
+              && known != null
+              && (known.isUnused() || head == backlog.state().idFloor());
       if (head != message.expectedLastId() && !isFirst) {
         return Outcome.unexpected(head);
       }

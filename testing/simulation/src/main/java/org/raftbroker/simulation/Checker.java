@@ -1,6 +1,5 @@
 package org.raftbroker.simulation;
 
-import org.jspecify.annotations.Nullable;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -17,6 +16,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -273,7 +273,11 @@ final class Checker {
     Lease first = batch.getMessages(0).getLease();
     if (!settings(group).getUnordered()) {
       for (StoredMessage earlier : of(first.getSubject()).headMap(first.getId()).values()) {
-        Violation.unless(isFinished(group, earlier), "a message overtakes an earlier one", new Job(group, first), earlier.id());
+        Violation.unless(
+            isFinished(group, earlier),
+            "a message overtakes an earlier one",
+            new Job(group, first),
+            earlier.id());
       }
     }
   }

@@ -1,6 +1,5 @@
 package org.raftbroker.systemtests;
 
-import org.raftbroker.proto.admin.RetentionPolicy;
 import com.google.protobuf.ByteString;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -33,6 +32,7 @@ import org.raftbroker.client.WorkerListener;
 import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
@@ -85,7 +85,8 @@ public final class Queues implements Callable<Integer> {
 
   @Option(
       names = "--reminders",
-      description = "Instead, measures how late reminders are beside so many settled subjects as --subjects says.")
+      description =
+          "Instead, measures how late reminders are beside so many settled subjects as --subjects says.")
   private boolean reminders;
 
   @Option(names = "--help", usageHelp = true, description = "Prints this text.")
@@ -129,7 +130,8 @@ public final class Queues implements Callable<Integer> {
       if (reminders) {
         passed = new Reminders(cluster, client(), out).passes(manySubjects);
       } else {
-        passed = failures > 0 ? new FailingGroup(cluster, clients, out).passes(failures) : measure();
+        passed =
+            failures > 0 ? new FailingGroup(cluster, clients, out).passes(failures) : measure();
       }
     } finally {
       clients.forEach(BrokerClient::close);
@@ -139,7 +141,10 @@ public final class Queues implements Callable<Integer> {
   }
 
   private boolean measure() throws Exception {
-    client().retention().set(RetentionPolicy.newBuilder().setSubjects("jobs.>").setRemoveSettled(true).build()).join();
+    client()
+        .retention()
+        .set(RetentionPolicy.newBuilder().setSubjects("jobs.>").setRemoveSettled(true).build())
+        .join();
     publish(MESSAGES, i -> "many." + i % SUBJECTS);
     publish(MESSAGES / 3, i -> "one");
     boolean passed =
@@ -151,7 +156,8 @@ public final class Queues implements Callable<Integer> {
                     40_000,
                     true,
                     () -> rate("many.>", 1, MESSAGES)),
-                new Figure("the same with --remove-settled", "/s", 40_000, true, this::rateWithRemoval),
+                new Figure(
+                    "the same with --remove-settled", "/s", 40_000, true, this::rateWithRemoval),
                 new Figure(
                     "8 workers, 1,000 subjects, batch size 10",
                     "/s",

@@ -39,7 +39,8 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
   }
 
   private void settle(int subjects) throws InterruptedException {
-    try (Worker worker = client.consume(WorkerOptions.of(GROUP).withConcurrency(1_000), delivery -> {})) {
+    try (Worker worker =
+        client.consume(WorkerOptions.of(GROUP).withConcurrency(1_000), delivery -> {})) {
       publish(subjects, i -> "r.done." + i, i -> 0);
       while (client.groups().describe(GROUP).join().getBacklog() > 0) {
         TimeUnit.SECONDS.sleep(1);
@@ -55,7 +56,9 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     try (Worker worker =
         client.consume(
             WorkerOptions.of(GROUP).withConcurrency(200),
-            delivery -> arrivals.add(System.currentTimeMillis() - delivery.message().getDeliverAtMillis()))) {
+            delivery ->
+                arrivals.add(
+                    System.currentTimeMillis() - delivery.message().getDeliverAtMillis()))) {
       long firstMillis = System.currentTimeMillis() + 20_000;
       publish(NEAR, i -> "r.near." + i, i -> firstMillis + i - System.currentTimeMillis());
       while (lateMillis.size() < NEAR) {
@@ -68,7 +71,13 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     return report(
         p99 <= MAX_LATE_MILLIS,
         "%,d reminders beside %,d far ones are late by: p50 %s ms, p99 %s ms (target %s), at most %s ms"
-            .formatted(NEAR, FAR, lateMillis.get(NEAR / 2), p99, MAX_LATE_MILLIS, lateMillis.get(NEAR - 1)));
+            .formatted(
+                NEAR,
+                FAR,
+                lateMillis.get(NEAR / 2),
+                p99,
+                MAX_LATE_MILLIS,
+                lateMillis.get(NEAR - 1)));
   }
 
   private boolean oldestGoesFirst() throws InterruptedException {
@@ -85,11 +94,16 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     cluster.leaderOf(0);
     beginNanos = System.nanoTime();
     BlockingQueue<MessageResponse> arrivals = new LinkedBlockingQueue<>();
-    try (Worker worker = client.consume(WorkerOptions.of(GROUP), delivery -> arrivals.add(delivery.message()))) {
+    try (Worker worker =
+        client.consume(WorkerOptions.of(GROUP), delivery -> arrivals.add(delivery.message()))) {
       String first = next(arrivals).getSubject();
       long millis = millisSince(beginNanos);
       worker.drain();
-      return report(first.equals("r.z"), "after n%s was killed, the first message is of %s, after %s ms".formatted(killed, first, millis)) && isCounted;
+      return report(
+              first.equals("r.z"),
+              "after n%s was killed, the first message is of %s, after %s ms"
+                  .formatted(killed, first, millis))
+          && isCounted;
     }
   }
 
@@ -116,7 +130,8 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
   }
 
   private static <T> T next(BlockingQueue<T> arrivals) throws InterruptedException {
-    return Objects.requireNonNull(arrivals.poll(BOUND.toSeconds(), TimeUnit.SECONDS), "no message arrived");
+    return Objects.requireNonNull(
+        arrivals.poll(BOUND.toSeconds(), TimeUnit.SECONDS), "no message arrived");
   }
 
   private static long millisSince(long nanos) {

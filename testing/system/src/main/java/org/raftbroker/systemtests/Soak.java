@@ -17,6 +17,7 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
@@ -125,9 +126,8 @@ public final class Soak implements Callable<Integer> {
   private final PrintStream out = System.out;
   private final long startedAtNanos = System.nanoTime();
   private final Samples samples = new Samples();
-  private final List<Process> workers = new ArrayList<>();
-
-  // Also emptied by the shutdown hook.
+  // Both are also used by the shutdown hook.
+  private final List<Process> workers = new CopyOnWriteArrayList<>();
   private final Queue<LoopDisk> disks = new ConcurrentLinkedQueue<>();
 
   /** Exits with code 0 if all is well, 1 after a failure, and 2 if it cannot begin. */
@@ -150,7 +150,7 @@ public final class Soak implements Callable<Integer> {
     }
     Path directory = Files.createTempDirectory("raftbroker-soak");
     out.println("seed " + seed + ", logs and disks in " + directory);
-    Runtime.getRuntime().addShutdownHook(new Thread(this::unmount, "unmount"));
+    Runtime.getRuntime().addShutdownHook(new Thread(this::cleanUp, "clean-up"));
     String settings = "limits: {idempotencyWindow: %ss}\n".formatted(FORGET_AFTER_SECONDS);
     boolean passed;
     try (LocalCluster cluster =
@@ -161,8 +161,7 @@ public final class Soak implements Callable<Integer> {
             this::onOwnDisk)) {
       passed = run(cluster, directory);
     } finally {
-      workers.forEach(Process::destroyForcibly);
-      unmount();
+      cleanUp();
     }
     if (passed) {
       DirectoryTree.delete(directory);
@@ -176,7 +175,8 @@ public final class Soak implements Callable<Integer> {
     return place.withDataDirectory(disk.mount().resolve("data"));
   }
 
-  private void unmount() {
+  private void cleanUp() {
+    workers.forEach(Process::destroyForcibly);
     for (LoopDisk disk = disks.poll(); disk != null; disk = disks.poll()) {
       disk.unmount();
     }

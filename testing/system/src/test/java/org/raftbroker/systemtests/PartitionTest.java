@@ -1,22 +1,18 @@
 package org.raftbroker.systemtests;
 
-import static org.awaitility.Awaitility.await;
-import org.raftbroker.proto.admin.GroupSettings;
-import org.raftbroker.client.WorkerOptions;
-import org.raftbroker.client.MessageHandler;
-import org.raftbroker.client.BrokerClient;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.Collections;
-import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -26,7 +22,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.MessageHandler;
+import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
@@ -90,10 +90,13 @@ class PartitionTest {
   void twoWorkersNeverOverlapOnASubject() throws InterruptedException {
     PrivateNetwork net = PrivateNetwork.create(3);
     network = net;
-    List<NodePlace> places = IntStream.rangeClosed(1, 3).mapToObj(n -> net.place(n, directory)).toList();
+    List<NodePlace> places =
+        IntStream.rangeClosed(1, 3).mapToObj(n -> net.place(n, directory)).toList();
     LocalCluster cluster = own.startAt(places, new ClusterSpec(3, 1, ""), directory);
     int isolated = cluster.leaderOf(0);
-    List<String> nodes = new ArrayList<>(places.stream().map(place -> place.clientHost() + ":" + place.grpcPort()).toList());
+    List<String> nodes =
+        new ArrayList<>(
+            places.stream().map(place -> place.clientHost() + ":" + place.grpcPort()).toList());
     Collections.rotate(nodes, 1 - isolated);
     AtomicInteger running = new AtomicInteger();
     AtomicInteger overlaps = new AtomicInteger();
@@ -111,7 +114,11 @@ class PartitionTest {
 
     try (BrokerClient atLeader = BrokerClient.connect(nodes.toArray(String[]::new));
         BrokerClient elsewhere = BrokerClient.connect(nodes.get(1), nodes.get(2))) {
-      elsewhere.groups().create("g", GroupSettings.newBuilder().addSubjects("ledger").setMaxBatchSize(100).build()).join();
+      elsewhere
+          .groups()
+          .create(
+              "g", GroupSettings.newBuilder().addSubjects("ledger").setMaxBatchSize(100).build())
+          .join();
       IntStream.range(0, 100).forEach(i -> elsewhere.publish("ledger", ByteString.EMPTY).join());
       var unused = atLeader.consume(WorkerOptions.of("g"), handler);
       await().atMost(BOUND).until(() -> !started.isEmpty());

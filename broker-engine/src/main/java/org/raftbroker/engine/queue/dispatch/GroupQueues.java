@@ -27,9 +27,7 @@ final class GroupQueues {
   /** A tick that is later than this shows that the process or this thread stood still. */
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /**
-   * Most wakeups that wait for the thread: some megabytes. Beyond them, it reads the store.
-   */
+  /** Most wakeups that wait for the thread: some megabytes. Beyond them, it reads the store. */
   private static final int MAX_WAKEUPS = 16_384;
 
   final LeaderTerm term;
