@@ -213,7 +213,14 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule raft =
-      mayKnow("raft", ours("raft.command"), ours("raft.apply"), ours("storage"), PROTOBUF, LOGGING);
+      mayKnow(
+          "raft",
+          ours("raft.command"),
+          ours("raft.apply"),
+          ours("storage"),
+          ours("retention"),
+          PROTOBUF,
+          LOGGING);
 
   @ArchTest
   static final ArchRule ratis =

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * <p>It records the exceptions, not the acknowledgements above a floor. So a failing message of an
  * unordered group takes one place, however many messages overtake it.
  *
- * <p>An open id takes 24 bytes of heap and about 5 on disk. The reasons of failures can be a
+ * <p>An open id takes 32 bytes of heap and about 6 on disk. The reasons of failures can be a
  * hundred times larger, so they have rows of their own.
  *
  * <p>Belongs to the thread that has read it. Every replica and the leader's dispatcher apply the
@@ -39,8 +39,14 @@ public final class Cursor {
    * @param suspicions how often its lease has ended without a settlement, since a handler last
    *     reported on it
    * @param dueMillis no attempt begins earlier; since the Unix epoch
+   * @param token of the durable lease that ends at that time; 0 if it has none
    */
-  public record Open(long id, int failures, int suspicions, long dueMillis) {
+  public record Open(long id, int failures, int suspicions, long dueMillis, long token) {
+    /** Returns the history of a message that no worker has reported on. */
+    public static Open untried(long id) {
+      return new Open(id, 0, 0, 0, 0);
+    }
+
     public boolean hasFailed() {
       return failures > 0 || suspicions > 0;
     }
@@ -136,7 +142,11 @@ public final class Cursor {
 
   private Open openAt(int index) {
     return new Open(
-        open.id(index), open.failures(index), open.suspicions(index), open.dueMillis(index));
+        open.id(index),
+        open.failures(index),
+        open.suspicions(index),
+        open.dueMillis(index),
+        open.token(index));
   }
 
   /** Returns the heap that its open ids take, in bytes. */
@@ -152,7 +162,7 @@ public final class Cursor {
   /** Returns the history of an id; null if it is settled. */
   public @Nullable Open unsettled(long id) {
     if (id > passedId) {
-      return new Open(id, 0, 0, 0);
+      return Open.untried(id);
     }
     int index = open.indexFrom(id);
     return index < open.size() && open.id(index) == id ? openAt(index) : null;
@@ -189,7 +199,7 @@ public final class Cursor {
     boolean isHeld = before != null && isNext && step.attempt() == before.failures + 1;
     boolean allowed =
         switch (step.kind()) {
-          case ACK, RETRY, RELEASE, SUSPECT, EXPIRE, DEAD_LETTER -> isHeld;
+          case ACK, RETRY, RELEASE, HOLD, SUSPECT, EXPIRE, DEAD_LETTER -> isHeld;
           case SKIP -> isNext && step.toId() >= id;
           case SEEK -> id >= 1;
           case DROP -> id == stoppedId && isStopped();
@@ -197,7 +207,7 @@ public final class Cursor {
         };
     if (allowed) {
       started = true;
-      change(group, step, before == null ? new Open(id, 0, 0, 0) : before, forgiven);
+      change(group, step, before == null ? Open.untried(id) : before, forgiven);
     }
     return allowed;
   }
@@ -208,7 +218,7 @@ public final class Cursor {
       case ACK -> settle(id, id, forgiven);
       case SKIP -> settle(id, step.toId(), forgiven);
       case RETRY -> reopen(step, step.attempt(), 0);
-      case RELEASE -> reopen(step, before.failures, before.suspicions);
+      case RELEASE, HOLD -> reopen(step, before.failures, before.suspicions);
       case SUSPECT, EXPIRE -> {
         int failures = step.kind() == Step.Kind.EXPIRE ? step.attempt() : before.failures;
         reopen(step, failures, Math.min(before.suspicions + 1, Byte.MAX_VALUE));
@@ -237,7 +247,7 @@ public final class Cursor {
 
   private void pass(long fromId, long toId, LongConsumer forgiven) {
     for (long overtaken = passedId + 1; overtaken < fromId; overtaken++) {
-      open.insert(open.size(), overtaken, 0, 0, 0);
+      open.insert(open.size(), Open.untried(overtaken));
     }
     passedId = Math.max(passedId, toId);
     if (open.size() > 0) {
@@ -256,12 +266,14 @@ public final class Cursor {
 
   private void reopen(Step step, int failures, int suspicions) {
     pass(step.id(), step.id(), kept -> {});
-    open.insert(open.indexFrom(step.id()), step.id(), failures, suspicions, step.dueMillis());
+    open.insert(
+        open.indexFrom(step.id()),
+        new Open(step.id(), failures, suspicions, step.dueMillis(), step.token()));
   }
 
   /** Returns the value of its row. Ids and times are differences, because neighbours are close. */
   public byte[] encode() {
-    byte[] row = new byte[MAX_NUMBER_BYTES * (7 + 4 * open.size())];
+    byte[] row = new byte[MAX_NUMBER_BYTES * (7 + 5 * open.size())];
     CodedOutputStream out = CodedOutputStream.newInstance(row);
     try {
       out.writeBoolNoTag(started);
@@ -275,6 +287,7 @@ public final class Cursor {
         out.writeInt64NoTag(open.id(i) - (i == 0 ? 0 : open.id(i - 1)));
         out.writeInt32NoTag(open.failures(i));
         out.writeInt32NoTag(open.suspicions(i));
+        out.writeInt64NoTag(open.token(i));
         out.writeSInt64NoTag(open.dueMillis(i) - (i == 0 ? 0 : open.dueMillis(i - 1)));
       }
     } catch (IOException e) {
@@ -304,8 +317,10 @@ public final class Cursor {
         id += in.readInt64();
         int failures = in.readInt32();
         int suspicions = in.readInt32();
+        long token = in.readInt64();
         dueMillis += in.readSInt64();
-        cursor.open.insert(cursor.open.size(), id, failures, suspicions, dueMillis);
+        cursor.open.insert(
+            cursor.open.size(), new Open(id, failures, suspicions, dueMillis, token));
       }
     } catch (IOException e) {
       throw new IllegalStateException("a cursor cannot be decoded", e);

@@ -7,7 +7,7 @@ import java.util.Arrays;
  * every replica decodes them for each entry that touches the cursor.
  */
 final class OpenIds {
-  private static final int FIELDS = 3;
+  private static final int FIELDS = 4;
   private static final long[] NONE = {};
 
   private long[] fields = NONE;
@@ -40,6 +40,10 @@ final class OpenIds {
     return fields[FIELDS * index + 2];
   }
 
+  long token(int index) {
+    return fields[FIELDS * index + 3];
+  }
+
   /** Returns the index of the first id that is at least this one; the size if there is none. */
   int indexFrom(long id) {
     int low = 0;
@@ -55,15 +59,16 @@ final class OpenIds {
     return low;
   }
 
-  void insert(int index, long id, int failures, int suspicions, long dueMillis) {
+  void insert(int index, Cursor.Open open) {
     if (FIELDS * size == fields.length) {
       reserve(size + 1 + size / 4);
     }
     int at = FIELDS * index;
     System.arraycopy(fields, at, fields, at + FIELDS, FIELDS * size++ - at);
-    fields[at] = id;
-    fields[at + 1] = (long) suspicions << Integer.SIZE | failures;
-    fields[at + 2] = dueMillis;
+    fields[at] = open.id();
+    fields[at + 1] = (long) open.suspicions() << Integer.SIZE | open.failures();
+    fields[at + 2] = open.dueMillis();
+    fields[at + 3] = open.token();
   }
 
   /** Removes the ids from one index up to another, which is excluded. */

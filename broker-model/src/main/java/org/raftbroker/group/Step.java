@@ -13,6 +13,7 @@ import org.raftbroker.proto.log.LogDeadLetter;
  *     {@code SCHEDULE} knows of
  * @param dueMillis the time of the next attempt, since the Unix epoch
  * @param resentBytes for {@code RESEND}, the size of the dead letter
+ * @param token for {@code HOLD}, that of the lease
  * @param reason what went wrong
  * @param deadLetter for {@code DEAD_LETTER}, with the content, because the message may have left
  *     the store
@@ -25,6 +26,7 @@ public record Step(
     long toId,
     long dueMillis,
     int resentBytes,
+    long token,
     String reason,
     @Nullable LogDeadLetter deadLetter) {
   /** What a step does. */
@@ -34,6 +36,8 @@ public record Step(
     RETRY,
     /** Delays the message without counting the attempt. */
     RELEASE,
+    /** Delays the message until the end of a durable lease, which alone may settle it. */
+    HOLD,
     /**
      * Delays the first message of a batch whose lease has ended without a settlement. Any message
      * of the worker may be the cause, so the attempt does not count.
@@ -56,28 +60,32 @@ public record Step(
   }
 
   public static Step ack(Subject subject, long id, int attempt) {
-    return new Step(Kind.ACK, subject, id, attempt, 0, 0, 0, "", null);
+    return new Step(Kind.ACK, subject, id, attempt, 0, 0, 0, 0, "", null);
   }
 
   public static Step retry(Subject subject, long id, int attempt, long atMillis, String reason) {
-    return new Step(Kind.RETRY, subject, id, attempt, 0, atMillis, 0, reason, null);
+    return new Step(Kind.RETRY, subject, id, attempt, 0, atMillis, 0, 0, reason, null);
   }
 
   public static Step release(Subject subject, long id, int attempt, long atMillis) {
-    return new Step(Kind.RELEASE, subject, id, attempt, 0, atMillis, 0, "", null);
+    return new Step(Kind.RELEASE, subject, id, attempt, 0, atMillis, 0, 0, "", null);
+  }
+
+  public static Step hold(Subject subject, long id, int attempt, long token, long untilMillis) {
+    return new Step(Kind.HOLD, subject, id, attempt, 0, untilMillis, 0, token, "", null);
   }
 
   public static Step suspect(
       Subject subject, long id, int attempt, long toId, long atMillis, String reason) {
-    return new Step(Kind.SUSPECT, subject, id, attempt, toId, atMillis, 0, reason, null);
+    return new Step(Kind.SUSPECT, subject, id, attempt, toId, atMillis, 0, 0, reason, null);
   }
 
   public static Step expire(Subject subject, long id, int attempt, long atMillis, String reason) {
-    return new Step(Kind.EXPIRE, subject, id, attempt, id, atMillis, 0, reason, null);
+    return new Step(Kind.EXPIRE, subject, id, attempt, id, atMillis, 0, 0, reason, null);
   }
 
   public static Step schedule(Subject subject, long knownHead, long atMillis) {
-    return new Step(Kind.SCHEDULE, subject, 0, 0, knownHead, atMillis, 0, "", null);
+    return new Step(Kind.SCHEDULE, subject, 0, 0, knownHead, atMillis, 0, 0, "", null);
   }
 
   public static Step deadLetter(LogDeadLetter letter) {
@@ -89,22 +97,23 @@ public record Step(
         0,
         0,
         0,
+        0,
         "",
         letter);
   }
 
   public static Step skip(Subject subject, long fromId, long toId) {
-    return new Step(Kind.SKIP, subject, fromId, 0, toId, 0, 0, "", null);
+    return new Step(Kind.SKIP, subject, fromId, 0, toId, 0, 0, 0, "", null);
   }
 
   /** Returns a step of an administrator: {@code SEEK}, {@code DROP} or {@code RESEND}. */
   public static Step of(Kind kind, Subject subject, long id) {
-    return new Step(kind, subject, id, 0, 0, 0, 0, "", null);
+    return new Step(kind, subject, id, 0, 0, 0, 0, 0, "", null);
   }
 
   /** Returns a {@code RESEND} that weighs as much as its letter. */
   public static Step resend(Subject subject, long id, int letterBytes) {
-    return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, "", null);
+    return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, 0, "", null);
   }
 
   /** Returns whether it records a failure, with its reason. */
@@ -115,7 +124,7 @@ public record Step(
   /** Returns an upper bound of its bytes in the log, and of the letter that it resends. */
   public int weight() {
     int letter = deadLetter == null ? 0 : deadLetter.getSerializedSize();
-    return 48
+    return 56
         + NewMessage.UTF8_BYTES_PER_CHAR * (subject.name().length() + reason.length())
         + letter
         + resentBytes;

@@ -68,6 +68,21 @@ public final class SubjectPattern {
     return at == name.length();
   }
 
+  /** Returns whether some subject matches both patterns. */
+  public boolean overlaps(SubjectPattern other) {
+    String[] own = text.split("\\.", -1);
+    String[] others = other.text.split("\\.", -1);
+    for (int i = 0; i < Math.min(own.length, others.length); i++) {
+      if (own[i].equals(">") || others[i].equals(">")) {
+        return true;
+      }
+      if (!own[i].equals(others[i]) && !own[i].equals("*") && !others[i].equals("*")) {
+        return false;
+      }
+    }
+    return own.length == others.length;
+  }
+
   public boolean matches(Subject subject) {
     return covers(only(subject));
   }

@@ -1,5 +1,6 @@
 package org.raftbroker.message;
 
+import java.util.Collections;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -19,7 +20,7 @@ final class SubjectPatternTest {
   }
 
   @Test
-  void coversAnotherPatternExactlyIfItMatchesAllItsSubjects() {
+  void coversAndOverlapsAnotherPatternAsTheirSubjectsDo() {
     List<String> subjects = upTo(4, List.of("a", "ab", "other"));
     Map<String, List<String>> matched = new HashMap<>();
     for (String pattern : upTo(3, List.of("a", "ab", "*", ">"))) {
@@ -32,10 +33,11 @@ final class SubjectPatternTest {
     matched.forEach(
         (wide, ofWide) ->
             matched.forEach(
-                (narrow, ofNarrow) ->
+                (narrow, ofNarrow) -> {
+                    assertThat(SubjectPattern.of(wide).overlaps(SubjectPattern.of(narrow))).as("%s overlaps %s", wide, narrow).isEqualTo(!Collections.disjoint(ofWide, ofNarrow));
                     assertThat(SubjectPattern.of(wide).covers(SubjectPattern.of(narrow)))
                         .as("%s covers %s", wide, narrow)
-                        .isEqualTo(ofWide.containsAll(ofNarrow))));
+                        .isEqualTo(ofWide.containsAll(ofNarrow)); }));
   }
 
   private static List<String> upTo(int length, List<String> tokens) {

@@ -88,10 +88,9 @@ public record RetentionPlan(long upToId, boolean forgets) {
     List<Group> all = groups.groupsOf(subject);
     long settledId = all.isEmpty() ? 0 : state.lastId();
     for (Group group : all) {
-      Cursor cursor = groups.cursor(group, subject);
-      boolean startsLater = cursor.isEmpty() && state.head().millis() < group.startMillis();
-      if (!startsLater && cursor.backlog(state.firstId(), state.head().messageId()) > 0) {
-        settledId = Math.min(settledId, cursor.firstId() - 1);
+      // Until its search is over, a group may have work that its index lacks.
+      if (group.progress().isSearching() || groups.pending(group, subject) != null) {
+        settledId = Math.min(settledId, groups.cursor(group, subject).firstId() - 1);
       }
     }
     return settledId;

@@ -159,8 +159,10 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
     long firstId = cursor.firstId();
     boolean mayBeResent = cursor.mayBeResent(step.kind() == Step.Kind.SEEK ? firstId : step.id());
     // The first skip of a group that starts late passes messages that were never meant for it.
-    boolean countsSkip = cursor.isStarted() || group.startMillis() == 0;
-    long backlog = step.kind() == Step.Kind.SKIP ? PendingWork.backlog(cursor, state) : 0;
+    boolean countsSkip =
+        step.kind() == Step.Kind.SKIP && (cursor.isStarted() || group.startMillis() == 0);
+    long skipped =
+        countsSkip ? work.unsettledMessages(subject, state, cursor, step.id(), step.toId()) : 0;
     boolean isForgotten = state.number() == 0 && step.id() <= state.lastId();
     if (isForgotten
         || !cursor.apply(group, step, id -> edits.setReason(group, subject, id, null))) {
@@ -175,11 +177,8 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
       }
     } else if (step.kind() == Step.Kind.SEEK && mayBeResent) {
       edits.dropResent(group, subject, firstId, step.id() - 1);
-    } else if (step.kind() == Step.Kind.SKIP && countsSkip) {
-      long skipped = backlog - PendingWork.backlog(cursor, state);
-      work.countRemoved(
-          group, subject, state, Math.max(step.id(), state.firstId()), step.toId(), skipped);
     }
+    edits.counts(group).removed += skipped;
     LogDeadLetter letter = step.deadLetter();
     if (letter != null) {
       edits.replaceDeadLetter(

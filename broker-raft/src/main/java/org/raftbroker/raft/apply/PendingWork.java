@@ -124,7 +124,8 @@ final class PendingWork {
       }
       long fromId = Math.max(before.firstId(), cursor.firstId());
       edits.counts(group).backlog -= gone;
-      countRemoved(group, subject, before, fromId, after.firstId() - 1, gone);
+      edits.counts(group).removed +=
+          unsettledMessages(subject, before, cursor, fromId, after.firstId() - 1);
       cursor
           .open(fromId)
           .takeWhile(open -> open.id() < after.firstId())
@@ -143,13 +144,14 @@ final class PendingWork {
     }
   }
 
-  /** Counts the messages among so many ids of a range that a group has passed without a worker. */
-  void countRemoved(
-      Group group, Subject subject, SubjectState state, long fromId, long toId, long ids) {
+  /** Returns how many of the subject's own messages in a range of ids a cursor has not settled. */
+  long unsettledMessages(
+      Subject subject, SubjectState state, Cursor cursor, long fromId, long toId) {
+    long firstId = Math.max(fromId, Math.max(state.firstId(), cursor.firstId()));
+    long lastId = Math.min(toId, state.head().messageId());
     boolean hasGaps = state.lastId() - state.firstId() + 1 > state.kept().messages();
-    long reserved =
-        hasGaps ? view.reservedIds(subject, fromId, Math.min(toId, state.head().messageId())) : 0;
-    edits.counts(group).removed += Math.max(0, ids - reserved);
+    long reserved = hasGaps && firstId <= lastId ? view.reservedIds(subject, firstId, lastId) : 0;
+    return Math.max(0, cursor.unsettled(firstId, lastId) - reserved);
   }
 
   /** Makes sure that the leader looks at a subject now. */

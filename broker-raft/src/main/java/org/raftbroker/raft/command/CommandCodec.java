@@ -295,6 +295,7 @@ public final class CommandCodec {
             .setToId(step.toId())
             .setDueMillis(step.dueMillis())
             .setResentBytes(step.resentBytes())
+            .setToken(step.token())
             .setReason(step.reason());
     ifGiven(step.deadLetter(), proto::setDeadLetter);
     return proto.build();
@@ -317,6 +318,7 @@ public final class CommandCodec {
         proto.getToId(),
         proto.getDueMillis(),
         proto.getResentBytes(),
+        proto.getToken(),
         proto.getReason(),
         proto.hasDeadLetter() ? known(proto.getDeadLetter()) : null);
   }

@@ -132,6 +132,7 @@ final class ApplierTest {
                 2,
                 List.of(
                     Step.retry(ORDERS, 1, 1, 7, "why"),
+                    Step.hold(ORDERS, 1, 2, 9, 8),
                     Step.deadLetter(
                         LogDeadLetter.newBuilder()
                             .setSubject("orders")

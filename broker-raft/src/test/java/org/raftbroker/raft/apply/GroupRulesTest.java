@@ -167,7 +167,8 @@ final class GroupRulesTest {
                     id,
                     expected.failures.getOrDefault(id, 0),
                     0,
-                    expected.dueMillis.getOrDefault(id, 0L));
+                    expected.dueMillis.getOrDefault(id, 0L),
+                    0);
         if (id <= expected.settled.length() + 8 || expected.reasons.containsKey(id)) {
           String reason = open == null ? "" : expected.reasons.getOrDefault(id, "");
           if (!store().reader().lastFailure(group, subject, id).equals(reason)) {
@@ -221,8 +222,8 @@ final class GroupRulesTest {
     apply(new ReplaceGroup("g", 0, group), new AdvanceGroup("g", group.epoch(), failures));
 
     Cursor cursor = store().reader().cursor(group, ORDERS);
-    assertThat(cursor.encode().length).isLessThan(6_000);
-    assertThat(cursor.openBytes()).isLessThan(25_000);
+    assertThat(cursor.encode().length).isLessThan(7_000);
+    assertThat(cursor.openBytes()).isLessThan(33_000);
     assertThat(store().reader().lastFailure(group, ORDERS, Cursor.MAX_OPEN)).isEqualTo(reason);
 
     apply(new ReplaceGroup("g", group.revision(), group.soughtTo(0, ++identity)));

@@ -162,6 +162,35 @@ final class PendingWorkTest {
     assertThat(apply(publish(new Subject("other"), 0)).get(0).id(0)).isEqualTo(1);
   }
 
+  /**
+   * The reserved id of a resend counted as a removed message, and made a late group keep older
+   * ones.
+   */
+  @Test
+  void aResendIsNeitherALossNorWorkForAnotherGroup() {
+    Group first = group("g", false, 0);
+    apply(
+        new ReplaceRetention(1, List.of(CLEANS_UP)),
+        new ReplaceGroup("g", 0, first),
+        publish(JOB, 0));
+    nowMillis++;
+    apply(new ReplaceGroup("late", 0, group("late", false, nowMillis)), new ReserveIds(JOB, 9));
+    var letter = LogDeadLetter.newBuilder().setSubject(JOB.name()).setId(1).setAttempts(1).build();
+
+    for (Step step :
+        List.of(
+            Step.deadLetter(letter),
+            Step.resend(JOB, 1, 0),
+            Step.skip(JOB, 2, 10),
+            Step.ack(JOB, 11, 1))) {
+      apply(new AdvanceGroup("g", first.epoch(), List.of(step)));
+    }
+    apply(new ApplyRetention(SUBJECTS));
+
+    assertThat(reader.groups("", 1).get(0).progress()).isEqualTo(new Progress(0, 2, 0, 0, 0, null));
+    assertThat(reader.stored(JOB, 1, 99)).isEmpty();
+  }
+
   @Test
   void aPolicyLimitsOldAndNewMessagesUnlessTheSubjectHasItsOwnLimit() {
     Subject own = SUBJECTS.get(1);

@@ -37,18 +37,27 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveConfig;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.Archiver;
+import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.UpdateSubject;
+import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
+import org.raftbroker.storage.Archive.Receipt;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
+import org.raftbroker.storage.Catalog.ArchiveStep;
+import org.raftbroker.storage.Catalog.ArchivedShard;
+import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
@@ -264,6 +273,39 @@ final class ArchivingTest {
       awaitAllArchived(cluster);
       assertThat(node.body(orders, 2_101)).isEqualTo("anew");
       assertThat(archivedSubject(orders).createdAtMillis()).isPositive();
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void aForgottenSubjectLeavesTheArchiveAndContinuesAboveItsIds() throws Exception {
+    try (ThreeReplicas cluster = start("first", false)) {
+      ThreeReplicas.Node node = cluster.node("n1");
+      var policy =
+          new RetentionPolicy(SubjectPattern.ALL, new SubjectSettings(0, 0, 0, 1, 0), false, 1);
+      publish(node, orders, 1, 50);
+      node.shard(0).submit(new ReplaceRetention(1, List.of(policy))).join();
+
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .ignoreExceptions() // the leader may change
+          .until(
+              () -> {
+                for (ThreeReplicas.Node each : cluster.running()) {
+                  if (each.shard(0).leads()) {
+                    each.shard(0).propose(new ApplyRetention(List.of(orders))).join();
+                  }
+                }
+                return node.shard(0).describe(orders).join() == null;
+              });
+
+      assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
+      node.shard(0).submit(new ReplaceRetention(2, List.of())).join();
+      assertThat(node.publish(orders, "anew").id(0)).isEqualTo(51);
+      awaitAllArchived(cluster);
+      assertThat(node.body(orders, 51)).isEqualTo("anew");
+      assertThat(archivedSubject(orders).lastId()).isEqualTo(51);
     } finally {
       stopArchivers();
     }

@@ -53,9 +53,7 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
         : policies.set(policy).thenApply(done -> SetRetentionResponse.getDefaultInstance());
   }
 
-  /**
-   * Lists the policies whose pattern covers, or is covered by, subjects that the caller may see.
-   */
+  /** Lists the policies that can apply to a subject which the caller may see. */
   private CompletableFuture<ListRetentionResponse> list(
       Caller caller, ListRetentionRequest request) {
     List<SubjectPattern> visible = caller.visible();
@@ -66,8 +64,7 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
               ListRetentionResponse.Builder response = ListRetentionResponse.newBuilder();
               for (RetentionPolicy policy : all) {
                 SubjectPattern subjects = policy.subjects();
-                if (visible.stream()
-                    .anyMatch(own -> own.covers(subjects) || subjects.covers(own))) {
+                if (visible.stream().anyMatch(subjects::overlaps)) {
                   response
                       .addPoliciesBuilder()
                       .setSubjects(subjects.toString())

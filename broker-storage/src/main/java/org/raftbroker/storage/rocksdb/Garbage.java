@@ -37,6 +37,9 @@ final class Garbage {
   /** Roughly, an idempotency key or a row of the expiry index. */
   private static final long ROW_BYTES = 64;
 
+  /** Roughly, the rows of a subject and of one cursor. */
+  private static final long SUBJECT_BYTES = 128;
+
   private final Database db;
 
   // Only touched by the thread that compacts.
@@ -83,7 +86,8 @@ final class Garbage {
     }
     rowBytes +=
         deadLetterBytes
-            + ROW_BYTES * (changes.expiredMessages().size() + changes.expiredKeys().size());
+            + ROW_BYTES * (changes.expiredMessages().size() + changes.expiredKeys().size())
+            + SUBJECT_BYTES * changes.kept().forgotten().size();
     long deleted = messageBytes + rowBytes - before;
     if (deleted == 0 && shrunkBytes == 0) {
       return;

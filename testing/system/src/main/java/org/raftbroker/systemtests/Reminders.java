@@ -20,6 +20,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /** Shows that a group's cost follows its pending work, not the subjects that it has ever had. */
 record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {

@@ -157,8 +157,9 @@ final class BatchReader {
       queue.delay(first.id(), beforeExpiry(deliverAtMillis, first.expiresAtMillis()));
     } else if (queue.learnSince(sinceMillis) && scheduler.hasOlderWork(queue, sinceMillis)) {
       queue.ahead.putBack(first);
-    } else if (cursors.group().isOrdered() && queue.awaitCommit()) {
+    } else if (cursors.group().isOrdered() && queue.hasUncommittedSkip()) {
       // The next leader would refuse a lease that follows a skip which it does not have.
+      queue.awaitCommit();
       queue.ahead.putBack(first);
     } else {
       return true;
@@ -246,6 +247,7 @@ final class BatchReader {
     long lastId = resent == null ? toId : resent.id() - 1;
     if (lastId >= fromId) {
       cursors.advance(queue, Step.skip(queue.subject, fromId, lastId), applied -> {});
+      queue.skipped();
     }
   }
 }

@@ -132,6 +132,10 @@ final class Cursors {
   /** Repeats a {@code DROP} or a {@code RESEND} in memory, once the log has found its letter. */
   private void catchUp(Step step, StepResult result) {
     SubjectQueue queue = scheduler.load(step.subject(), term.millis());
+    if (queue.cursor.isEmpty() && !queue.hasTakenIds()) {
+      discard(step.subject()); // the log may have started the cursor
+      return;
+    }
     if (step.kind() == Step.Kind.DROP) {
       queue.cursor.apply(group, step);
     } else if (result.resentId() != step.id() || queue.cursor.isStoppedBy(step.id())) {

@@ -115,7 +115,7 @@ final class GroupQueue {
   void attach(AttachedWorker worker, List<Lease> held) {
     AttachedWorker previous = workers.add(worker);
     if (!worker.isClosed()) {
-      leases.adopt(worker, held, previous);
+      leases.adopt(worker, held, previous, sessions.mayClaim(worker));
       workers.register(worker);
       worker.status(status());
       workers.changed(worker);
@@ -128,7 +128,7 @@ final class GroupQueue {
     }
     worker.received(request, term.nanos());
     if (request.getSettlementsCount() > 0) {
-      worker.expect(leases.settle(request.getSettlementsList(), false));
+      worker.expect(leases.settle(request.getSettlementsList(), sessions.mayClaim(worker)));
     }
     if (request.getLeave()) {
       leases.releaseAll(worker);
@@ -195,7 +195,7 @@ final class GroupQueue {
           || !workers.hasRoom()) {
         return false;
       }
-      SubjectQueue subject = scheduler.poll();
+      SubjectQueue subject = scheduler.poll(nowMillis);
       if (subject == null) {
         return turns > 0 && scheduler.mustLoad(nowMillis);
       }

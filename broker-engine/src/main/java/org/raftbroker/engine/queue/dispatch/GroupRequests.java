@@ -156,7 +156,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
       // It may just have been settled. It is still listed, so that only the last page is short.
       Cursor.Open open =
           Objects.requireNonNullElse(
-              cursor.unsettled(failure.id()), new Cursor.Open(failure.id(), 0, 0, 0));
+              cursor.unsettled(failure.id()), Cursor.Open.untried(failure.id()));
       retries.add(
           Retry.newBuilder()
               .setSubject(failure.subject().name())
@@ -175,8 +175,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     List<Position> positions = new ArrayList<>();
     for (Group group : reader().groupsOf(subject)) {
       Cursor cursor = reader().cursor(group, subject);
-      boolean startsLater = cursor.isEmpty() && state.head().millis() < group.startMillis();
-      long backlog = startsLater ? 0 : cursor.backlog(state.firstId(), state.head().messageId());
+      boolean hasWork = group.progress().isSearching() || reader().pending(group, subject) != null;
+      long backlog = hasWork ? cursor.backlog(state.firstId(), state.head().messageId()) : 0;
       long firstId =
           cursor.isRemoved(cursor.firstId(), state.firstId()) ? state.firstId() : cursor.firstId();
       positions.add(

@@ -28,9 +28,6 @@ final class HeldBatch {
   /** When it was granted or claimed, or its previous message was settled. */
   long sinceNanos;
 
-  /** Whether the log knows its lease, so that it outlives its worker and this leader. */
-  boolean isDurable;
-
   /** Whether its worker holds nothing else. */
   boolean isAlone;
 
@@ -44,6 +41,11 @@ final class HeldBatch {
     this.token = token;
     this.queue = queue;
     this.leases = new ArrayDeque<>(leases);
+  }
+
+  /** Returns whether the log has its lease, so that it outlives its worker and this leader. */
+  boolean isDurable() {
+    return LeaderTerm.isDurable(token);
   }
 
   /** Returns its queue; only for a batch that has leases. */

@@ -147,8 +147,15 @@ final class LeaderTerm {
         });
   }
 
-  long nextToken() {
-    return tokenPrefix << BATCH_BITS | (++batches & ((1L << BATCH_BITS) - 1));
+  /** Returns a new token, whose lowest bit says whether the log has its lease. */
+  long nextToken(boolean isDurable) {
+    return tokenPrefix << BATCH_BITS
+        | ((++batches << 1) & ((1L << BATCH_BITS) - 1))
+        | (isDurable ? 1 : 0);
+  }
+
+  static boolean isDurable(long token) {
+    return (token & 1) == 1;
   }
 
   boolean hasGranted(long token) {

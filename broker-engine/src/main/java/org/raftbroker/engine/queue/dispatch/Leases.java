@@ -91,7 +91,7 @@ final class Leases {
   /** Sends messages with consecutive ids to a worker, as one batch. Returns its bytes. */
   int grant(SubjectQueue queue, List<StoredMessage> messages, AttachedWorker worker) {
     Group group = cursors.group();
-    long token = term.nextToken();
+    long token = term.nextToken(worker.isDurable());
     DispatchedBatch.Builder content =
         DispatchedBatch.newBuilder()
             .setLeaseMillis(group.settings().getLeaseMillis())
@@ -163,7 +163,8 @@ final class Leases {
     cursors.hurry();
     cursors.advance(
         batch.queue(),
-        Step.release(batch.queue().subject, lease.getId(), lease.getAttempt(), untilMillis),
+        Step.hold(
+            batch.queue().subject, lease.getId(), lease.getAttempt(), batch.token, untilMillis),
         then);
   }
 
@@ -180,7 +181,6 @@ final class Leases {
 
   private static void assign(HeldBatch batch, AttachedWorker worker) {
     batch.worker = worker;
-    batch.isDurable |= worker.isDurable();
     worker.hold(batch.token, batch.leases.size());
   }
 
@@ -194,17 +194,24 @@ final class Leases {
   /**
    * Gives a worker the batches that it says it holds, and releases the others of its previous link:
    * they never arrived.
+   *
+   * @param mayClaim whether it may have leases of an earlier leader that the log does not know
    */
-  void adopt(AttachedWorker worker, List<Lease> stated, @Nullable AttachedWorker previous) {
+  void adopt(
+      AttachedWorker worker,
+      List<Lease> stated,
+      @Nullable AttachedWorker previous,
+      boolean mayClaim) {
     Map<Long, List<Lease>> held =
         stated.stream()
             .collect(
                 Collectors.groupingBy(Lease::getToken, LinkedHashMap::new, Collectors.toList()));
     held.forEach(
         (token, leases) -> {
-          HeldBatch batch = batches.containsKey(token) ? batches.get(token) : claim(leases);
+          HeldBatch batch =
+              batches.containsKey(token) ? batches.get(token) : claim(leases, mayClaim);
           if (batch != null && (batch.worker == null || batch.worker == previous)) {
-            batch.isAlone = false; // the new link may receive other batches
+            batch.isAlone &= batch.isDurable(); // a new stream may receive other batches
             assign(batch, worker);
           } else {
             worker.lost(token);
@@ -220,10 +227,11 @@ final class Leases {
    * Accepts leases that an earlier leader granted, if they are what this one would grant next.
    * Those that are settled by now are left out.
    */
-  private @Nullable HeldBatch claim(List<Lease> claimed) {
+  private @Nullable HeldBatch claim(List<Lease> claimed, boolean mayClaim) {
     Lease any = claimed.get(0);
     Subject subject = Subject.accepted(any.getSubject());
     if (term.hasGranted(any.getToken())
+        || !(mayClaim || LeaderTerm.isDurable(any.getToken()))
         || !cursors.group().covers(subject)
         || cursors.scheduler.isOverdrawn()) {
       return null;
@@ -242,7 +250,9 @@ final class Leases {
   private List<Lease> acceptable(SubjectQueue queue, List<Lease> claimed) {
     // Settled ids may be taken, too, but they only wait for their commit.
     boolean isHeld = cursors.group().isOrdered() && queue.isTaken(queue.cursor.firstId());
-    if (isHeld || queue.cursor.isStopped()) {
+    // The cursor would begin at the lease, although a seek has moved the group's start past it.
+    boolean isBeforeStart = !queue.cursor.isStarted() && cursors.group().startMillis() > 0;
+    if (isHeld || isBeforeStart || queue.cursor.isStopped()) {
       return List.of();
     }
     List<Lease> leases = new ArrayList<>();
@@ -259,6 +269,7 @@ final class Leases {
           || !follows
           || !queue.isFree(lease.getId())
           || lease.getAttempt() != open.failures() + 1
+          || !isLast(lease, open)
           || !lease.getSubject().equals(queue.subject.name())) {
         break;
       }
@@ -267,37 +278,41 @@ final class Leases {
     return leases;
   }
 
+  /** Returns whether the log knows of no later lease than this one. */
+  private boolean isLast(Lease lease, Cursor.Open open) {
+    return LeaderTerm.isDurable(lease.getToken())
+        ? open.token() == lease.getToken()
+        : open.token() == 0 || open.dueMillis() <= term.millis();
+  }
+
   /**
    * Applies settlements in their order. The results wait for the log.
    *
-   * @param areOfACall whether no stream renews their leases
+   * @param mayClaim as in {@link #adopt}
    */
-  SettleResults settle(List<Settlement> settlements, boolean areOfACall) {
+  SettleResults settle(List<Settlement> settlements, boolean mayClaim) {
     SettleResults results = new SettleResults(settlements.size());
     for (int i = 0; i < settlements.size(); i++) {
       int position = i;
-      settle(settlements.get(i), areOfACall, result -> results.set(position, result));
+      settle(settlements.get(i), mayClaim, result -> results.set(position, result));
     }
     return results;
   }
 
-  private void settle(Settlement settlement, boolean isOfACall, Consumer<SettleStatus> answer) {
+  private void settle(Settlement settlement, boolean mayClaim, Consumer<SettleStatus> answer) {
     Lease lease = settlement.getLease();
     HeldBatch known = batches.get(lease.getToken());
-    HeldBatch batch = known == null ? claim(List.of(lease)) : known;
+    HeldBatch batch = known == null ? claim(List.of(lease), mayClaim) : known;
     boolean isRenewal = settlement.getAction() == Settlement.Action.EXTEND;
     if (batch != null && batch.leases.isEmpty() && !isRenewal) {
       end(batch); // it has expired, and its handler has just shown that it is free
-    }
-    if (batch != null && known == null) {
-      batch.isDurable = isOfACall;
     }
     if (batch == null || !batch.leases.contains(lease)) {
       answer.accept(SettleStatus.LEASE_LOST);
     } else if (isRenewal || settlement.getAction() == Settlement.Action.START) {
       batch.hasStarted |= !isRenewal;
       renew(batch, settlement.getLeaseMillis());
-      if (batch.isDurable) {
+      if (batch.isDurable()) {
         log(
             batch,
             applied -> answer.accept(applied ? SettleStatus.SETTLED : SettleStatus.LEASE_LOST));
@@ -491,7 +506,7 @@ final class Leases {
     SubjectQueue queue = batch.queue();
     while (!batch.leases.isEmpty()) {
       Lease lease = drop(batch);
-      if (batch.isDurable) {
+      if (batch.isDurable()) {
         propose(
             queue, Step.release(queue.subject, lease.getId(), lease.getAttempt(), 0), result -> {});
       } else {
@@ -554,7 +569,7 @@ final class Leases {
       if (!batch.leases.isEmpty() && batch.deadlineNanos - nowNanos <= 0) {
         abandon(batch, "the lease expired");
       } else if (!batch.leases.isEmpty()
-          && !batch.isDurable
+          && !batch.isDurable()
           && batch.worker != null
           && batch.worker.hasTimedOut(nowNanos)) {
         abandon(batch, "its worker died or lost its connection");

@@ -33,6 +33,14 @@ final class Sessions {
   }
 
   /**
+   * Returns whether a worker's claims cannot take a lease from one that is not back yet. An expired
+   * lease looks like the one that followed it.
+   */
+  boolean mayClaim(AttachedWorker worker) {
+    return awaited.containsKey(worker.session()) || areComplete();
+  }
+
+  /**
    * Registers a worker that has stated its leases. Returns false if an earlier leader has had a
    * newer link of it, which may have received more.
    */

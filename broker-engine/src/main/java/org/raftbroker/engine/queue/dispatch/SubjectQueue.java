@@ -36,6 +36,7 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   private long sinceMillis;
   private int pins;
   private boolean awaitsCommit;
+  private boolean hasSkipped;
   private boolean blocked;
   private boolean begun;
   private boolean dropped;
@@ -152,13 +153,23 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   }
 
   void unpin() {
-    awaitsCommit &= --pins > 0;
+    pins--;
+    awaitsCommit &= pins > 0;
+    hasSkipped &= pins > 0;
   }
 
-  /** Allows no lease until its steps are committed. Returns false if they are. */
-  boolean awaitCommit() {
+  /** Records that one of its uncommitted steps is a skip. */
+  void skipped() {
+    hasSkipped = pins > 0;
+  }
+
+  boolean hasUncommittedSkip() {
+    return hasSkipped;
+  }
+
+  /** Allows no lease until its steps are committed. */
+  void awaitCommit() {
     awaitsCommit = pins > 0;
-    return awaitsCommit;
   }
 
   /** Allows no lease, and keeps it in memory, while a read is in progress. */

@@ -68,6 +68,7 @@ final class SubjectScheduler {
   private final @Nullable Shares shares;
   private long sequence;
   private int ready;
+  private int polledBucket;
   // Since the last tick.
   private boolean hasEvictedWaiting;
 
@@ -257,6 +258,7 @@ final class SubjectScheduler {
     long dueMillis = next == null ? 0 : queue.dueSince(next);
     Placement place = queue.placement;
     if (next != null
+        && !isFar(dueMillis, nowMillis)
         && place.line != null
         && place.dueMillis == dueMillis
         && (place.line == waiting) == (dueMillis > nowMillis)) {
@@ -268,9 +270,7 @@ final class SubjectScheduler {
       if (queue.mayBeForgotten()) {
         drop(queue);
       }
-    } else if (queue.mayBeForgotten() && isFar(dueMillis, nowMillis)) {
-      evict(queue);
-    } else {
+    } else if (!queue.mayBeForgotten() || !isFar(dueMillis, nowMillis) || !evict(queue)) {
       place.sequence = sequence++;
       place.line = dueMillis > nowMillis ? waiting : buckets.get(place.bucket).due;
       place.line.add(queue);
@@ -305,20 +305,22 @@ final class SubjectScheduler {
     place.countedBytes = bytes;
   }
 
-  /** Leaves a queue to the index, after it has stored its due time there if necessary. */
-  private void evict(SubjectQueue queue) {
-    leaveLine(queue);
+  /**
+   * Leaves a queue to the index. Returns false if it must first store its due time there, and keep
+   * its place meanwhile.
+   */
+  private boolean evict(SubjectQueue queue) {
     Pending pending = reader.pending(group, queue.subject);
     boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
     // The index refuses a time as long as a removed message comes first.
     if (isExact || queue.isRemoved(queue.cursor.firstId())) {
       drop(queue);
       Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
-    } else {
-      steps.propose(queue, Step.schedule(queue.subject, queue.head(), queue.placement.dueMillis));
-      queue.awaitCommit();
-      count(queue, busy, queue.heapBytes());
+      return true;
     }
+    steps.propose(queue, Step.schedule(queue.subject, queue.head(), queue.placement.dueMillis));
+    count(queue, busy, queue.heapBytes());
+    return false;
   }
 
   private void drop(SubjectQueue queue) {
@@ -355,12 +357,16 @@ final class SubjectScheduler {
    * Returns the queue whose turn it is; null if none is due, or the index must be read first. The
    * caller must {@link #place} it afterwards.
    */
-  @Nullable SubjectQueue poll() {
+  @Nullable SubjectQueue poll(long nowMillis) {
     NavigableSet<SubjectQueue> all = buckets.get(0).due;
     SubjectQueue queue = shares != null ? shares.first() : all.isEmpty() ? null : all.first();
-    if (queue == null || buckets.get(queue.placement.bucket).mustLoad(0)) {
+    // The share that was served last must not lose a turn because its next page is not read yet.
+    if (queue == null
+        || buckets.get(queue.placement.bucket).mustLoad(0)
+        || buckets.get(polledBucket).mustLoad(nowMillis)) {
       return null;
     }
+    polledBucket = queue.placement.bucket;
     leaveLine(queue);
     return queue;
   }

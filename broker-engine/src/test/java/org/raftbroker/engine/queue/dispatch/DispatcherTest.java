@@ -375,14 +375,78 @@ final class DispatcherTest {
   void aNewLeaderKeepsTheLeaseOfAPurgedMessage() {
     create(settings());
     leader.publish(Stream.of("a", "a"));
-    Lease purged = new TestWorker(1).next();
+    TestWorker holder = new TestWorker(1);
+    Lease purged = holder.next();
     leader.shard.purge(new Subject("a"), 1).join();
 
     leader.elect();
     TestWorker other = new TestWorker(1);
     other.awaitIdle(Idle.NEW_LEADER);
 
-    assertThat(other.settle(purged, ACK)).isEqualTo(SettleStatus.SETTLED);
+    TestWorker returned =
+        new TestWorker(holder.worker.toBuilder().setReconnects(1).addHeld(purged));
+    other.awaitIdle(Idle.SUBJECTS_BUSY);
+
+    assertThat(returned.settle(purged, ACK)).isEqualTo(SettleStatus.SETTLED);
+  }
+
+  /** A suspect keeps its attempt, so a new leader took the expired lease for the current one. */
+  @Test
+  void onlyTheLastDurableLeaseOutlivesAnElection() {
+    create(settings().setLeaseMillis(300));
+    leader.publish(Stream.of("a"));
+    TestWorker first = receiver();
+    Lease expired = first.next();
+    first.close();
+    update(settings());
+    Lease current = receiver().next();
+
+    leader.elect();
+    TestWorker other = new TestWorker(1);
+    other.awaitIdle(Idle.WAITING);
+
+    assertThat(other.settle(expired, ACK)).isEqualTo(SettleStatus.LEASE_LOST);
+    assertThat(other.settle(current, ACK)).isEqualTo(SettleStatus.SETTLED);
+  }
+
+  /** Clients attach again to release what they have not read, which made the suspect innocent. */
+  @Test
+  void aMessageThatNoReceiverSettlesBecomesADeadLetter() {
+    create(settings().setLeaseMillis(500).setMaxAttempts(1));
+    leader.publish(Stream.of("a"));
+
+    for (int delivery = 0; delivery < 3; delivery++) {
+      TestWorker call = receiver();
+      Lease lease = call.next();
+      new TestWorker(call.worker.toBuilder().setReconnects(1).addHeld(lease), true).close();
+    }
+
+    await().atMost(BOUND).until(() -> describe().getGroup().getDeadLetters() == 1);
+  }
+
+  /** The late settlement started the cursor, so that the skipped messages returned. */
+  @Test
+  void aLeaseFromBeforeASeekOfAllSubjectsIsLost() {
+    create(settings());
+    leader.publish(Stream.of("a", "a"));
+    Lease late = new TestWorker(1).next();
+    leader.moveClock(Duration.ofSeconds(1));
+    leader
+        .shard
+        .propose(
+            new ReplaceGroup(
+                "g", 1, leader.shard.reader().groups("", 1).get(0).soughtTo(Long.MAX_VALUE, 99)))
+        .join();
+
+    leader.elect();
+
+    assertThat(new TestWorker(1).settle(late, ACK)).isEqualTo(SettleStatus.LEASE_LOST);
+    assertThat(describe().getGroup().getBacklog()).isZero();
+  }
+
+  private TestWorker receiver() {
+    return new TestWorker(
+        Worker.newBuilder().setGroup("g").setConcurrency(9).setSession(++sessions), true);
   }
 
   @Test
@@ -777,6 +841,7 @@ final class DispatcherTest {
     private final BlockingQueue<SettleStatus> verdicts = new LinkedBlockingQueue<>();
     private final BlockingQueue<Idle> idle = new LinkedBlockingQueue<>();
     private final Link link;
+    private volatile int isolation;
     private final Scheduler.Timer pings;
     private final AtomicLong unconfirmedBytes = new AtomicLong();
     private int unanswered;
@@ -791,15 +856,26 @@ final class DispatcherTest {
     }
 
     TestWorker(Worker.Builder builder) {
+      this(builder, false);
+    }
+
+    TestWorker(Worker.Builder builder, boolean isDurable) {
       worker = builder.build();
       link =
           dispatcher.attach(
-              Attach.newBuilder().setGroupId(GROUP_ID).setWorker(worker).build(), this::receive);
+              Attach.newBuilder()
+                  .setGroupId(GROUP_ID)
+                  .setWorker(worker)
+                  .setDurable(isDurable)
+                  .build(),
+              this::receive);
       pings =
           counting.every(
               Duration.ZERO,
               Duration.ofMillis(100),
-              () -> link.send(DispatchRequest.newBuilder().setPingNanos(0).build()));
+              () ->
+                  link.send(
+                      DispatchRequest.newBuilder().setPingNanos(0).setIsolated(isolation).build()));
     }
 
     void close() {
@@ -841,6 +917,9 @@ final class DispatcherTest {
               run ->
                   runs.add(
                       run.getMessagesList().stream().map(DispatchedMessage::getLease).toList()));
+      if (frame.getIsolation() > 0) {
+        isolation = frame.getIsolation();
+      }
       lost.addAll(frame.getLostList());
       verdicts.addAll(frame.getSettleStatusesList());
       if (frame.hasStatus()) {
