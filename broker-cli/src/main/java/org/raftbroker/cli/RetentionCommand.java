@@ -136,7 +136,8 @@ final class RetentionCommand {
             .map(RetentionPolicy::getSubjects)
             .dropWhile(other -> !other.equals(pattern))
             .skip(1)
-            .filter(other -> mayOverlap(pattern, other))
+            .filter(
+                other -> SubjectPattern.accepted(pattern).overlaps(SubjectPattern.accepted(other)))
             .toList();
     if (!heirs.isEmpty()) {
       parent.terminal.note(
@@ -152,11 +153,5 @@ final class RetentionCommand {
             .servers()
             .change(AdminGrpc.getDeleteRetentionMethod(), request, RetryPolicy.IF_NOT_APPLIED);
     parent.print("deleted the policy of " + pattern, Json.object("subjects", pattern));
-  }
-
-  private static boolean mayOverlap(String pattern, String other) {
-    String a = SubjectPattern.accepted(pattern).prefix();
-    String b = SubjectPattern.accepted(other).prefix();
-    return a.startsWith(b) || b.startsWith(a);
   }
 }

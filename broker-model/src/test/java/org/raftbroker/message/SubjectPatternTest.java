@@ -1,10 +1,10 @@
 package org.raftbroker.message;
 
-import java.util.Collections;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,10 +34,13 @@ final class SubjectPatternTest {
         (wide, ofWide) ->
             matched.forEach(
                 (narrow, ofNarrow) -> {
-                    assertThat(SubjectPattern.of(wide).overlaps(SubjectPattern.of(narrow))).as("%s overlaps %s", wide, narrow).isEqualTo(!Collections.disjoint(ofWide, ofNarrow));
-                    assertThat(SubjectPattern.of(wide).covers(SubjectPattern.of(narrow)))
-                        .as("%s covers %s", wide, narrow)
-                        .isEqualTo(ofWide.containsAll(ofNarrow)); }));
+                  assertThat(SubjectPattern.of(wide).overlaps(SubjectPattern.of(narrow)))
+                      .as("%s overlaps %s", wide, narrow)
+                      .isEqualTo(!Collections.disjoint(ofWide, ofNarrow));
+                  assertThat(SubjectPattern.of(wide).covers(SubjectPattern.of(narrow)))
+                      .as("%s covers %s", wide, narrow)
+                      .isEqualTo(ofWide.containsAll(ofNarrow));
+                }));
   }
 
   private static List<String> upTo(int length, List<String> tokens) {
