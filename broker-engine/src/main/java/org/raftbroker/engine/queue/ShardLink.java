@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Link;
@@ -41,6 +42,10 @@ final class ShardLink {
 
   /** Heap of a settlement and its lease, without their texts. */
   private static final int SETTLEMENT_BYTES = 200;
+
+  /** The actions that report on a handler's work. */
+  private static final Set<Settlement.Action> OUTCOMES =
+      Set.of(Settlement.Action.ACK, Settlement.Action.RETRY, Settlement.Action.DEAD_LETTER);
 
   private final Relay relay;
   private final int shard;
@@ -93,6 +98,12 @@ final class ShardLink {
     leader = member;
     connectedNanos = relay.loop.nanoTime();
     Worker.Builder worker = relay.worker.toBuilder();
+    // A batch ends before its settlements are committed, and the leader may have lost them.
+    unanswered.stream()
+        .filter(settlement -> OUTCOMES.contains(settlement.getAction()))
+        .map(Settlement::getLease)
+        .filter(lease -> !leasesByToken.containsKey(lease.getToken()))
+        .forEach(worker::addHeld);
     leasesByToken.values().removeIf(List::isEmpty);
     leasesByToken.values().forEach(worker::addAllHeld);
     link =

@@ -5,6 +5,7 @@ import static java.time.Duration.ofSeconds;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.raftbroker.message.Subject;
 
 /** The promises about time, which hold only in a cluster without faults. Uses the first group. */
@@ -21,7 +22,8 @@ record Scenarios(Cluster cluster, Clients clients) {
                 this::onlyKillerIsBlamed,
                 this::longJobRunsOnce,
                 this::messagesOfDeadWorkerMove,
-                this::plannedElectionIsQuick))
+                this::plannedElectionIsQuick,
+                this::plannedElectionEndsNoLease))
         .run();
   }
 
@@ -77,6 +79,21 @@ record Scenarios(Cluster cluster, Clients clients) {
     cluster.world.run(ofSeconds(1).minusNanos(cluster.world.nanos() - beginNanos));
     Violation.unless(starts("quick") == 1, "a planned election pauses delivery for a second");
     finishWithin(ofSeconds(2), "work is not finished after a planned election");
+  }
+
+  /** The leader changes while messages are held, and while their settlements are on their way. */
+  private void plannedElectionEndsNoLease() {
+    long dueNanos = cluster.world.nanos() + ofSeconds(4).toNanos();
+    List<String> subjects = IntStream.range(0, 12).mapToObj(i -> "busy." + i).toList();
+    subjects.forEach(
+        subject ->
+            clients.publishOne(subject, "job", Duration.ofNanos(dueNanos - cluster.world.nanos())));
+    cluster.world.run(cluster.world.between(20, 120).plusNanos(dueNanos - cluster.world.nanos()));
+    cluster.logs.forEach(SimulatedRaft::transferLeadership);
+    finishWithin(ofSeconds(3), "work is not finished after a planned election");
+    subjects.forEach(
+        subject ->
+            Violation.unless(starts(subject) == 1, "a planned election ends a lease", subject));
   }
 
   private int starts(String subject) {

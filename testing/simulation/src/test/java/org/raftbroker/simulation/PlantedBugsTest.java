@@ -33,13 +33,18 @@ final class PlantedBugsTest {
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(10)",
         "SESSION_NANOS = TimeUnit.SECONDS.toNanos(2)",
         "two workers hold the same"),
+    SETTLED_LEASES_ARE_NOT_STATED(
+        "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
+        "OUTCOMES.contains(settlement.getAction())",
+        "false",
+        "a planned election ends a lease"),
     EVERY_DEATH_COUNTS(
         DISPATCH + "Leases", "!batch.isToBlame()", "false", "blamed without evidence"),
     NO_DEATH_COUNTS(DISPATCH + "Leases", "!batch.isToBlame()", "true", "kills workers for ever"),
     RETENTION_IGNORES_A_GROUP(
         "broker-storage/src/main/java/org/raftbroker/storage/RetentionPlan",
-        "cursor.firstId() - 1",
-        "cursor.firstId()",
+        "firstId() - 1",
+        "firstId()",
         "an unsettled message is removed"),
     CONFIRMED_BEFORE_THE_COMMIT(
         DISPATCH + "SettleResults",

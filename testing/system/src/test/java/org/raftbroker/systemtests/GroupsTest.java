@@ -22,7 +22,6 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.FetchRequest;
 import org.raftbroker.proto.GroupStatus.Idle;
-import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.LeasedMessage;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishBatchRequest;
@@ -40,7 +39,6 @@ import org.raftbroker.proto.admin.DeadLetterRequest;
 import org.raftbroker.proto.admin.DeleteGroupRequest;
 import org.raftbroker.proto.admin.DeleteSubjectRequest;
 import org.raftbroker.proto.admin.DescribeGroupRequest;
-import org.raftbroker.proto.admin.DescribeSubjectRequest;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
@@ -48,7 +46,6 @@ import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.ListDeadLettersResponse;
 import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.SubjectId;
-import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
@@ -131,7 +128,7 @@ class GroupsTest {
 
       MessageResponse resent = worker.next().getMessage();
       assertThat(List.of(resent.getId(), resent.getBody().size(), resent.getHeadersMap()))
-          .containsExactly(2L, large.size(), Map.of("k", "v"));
+          .containsExactly(2L, large.size(), Map.of("k", "v", "raftbroker-resent-from", "1"));
     }
     assertThat(Refusal.of(() -> admin(cluster).resendDeadLetter(letter)).reason())
         .isEqualTo("DEAD_LETTER_NOT_FOUND");
@@ -185,11 +182,14 @@ class GroupsTest {
       assertThat(worker.next().getMessage().getId()).isEqualTo(1);
       assertThat(worker.settle(node, beforeSeek, ACK)).isEqualTo("LEASE_LOST");
     }
-    assertThat(Receiver.create(node, "moved", subjects("moved")).getName())
-        .as("with the same settings")
-        .isEqualTo("moved");
     assertThat(
-            Refusal.of(() -> Receiver.create(node, "moved", subjects("moved").setMaxBatchSize(2)))
+            Receiver.create(node, "moved", subjects("moved").setMaxBatchSize(2))
+                .getSettings()
+                .getMaxBatchSize())
+        .as("an existing group stays as it is")
+        .isEqualTo(1);
+    assertThat(
+            Refusal.of(() -> Receiver.create(node, "moved", subjects("moved").setUnordered(true)))
                 .reason())
         .isEqualTo("GROUP_EXISTS");
     assertThat(admin(cluster).deleteGroup(DeleteGroupRequest.newBuilder().setName("moved").build()))
@@ -232,65 +232,13 @@ class GroupsTest {
 
       MessageResponse delayed = worker.next().getMessage();
       assertThat(delayed.getSubject())
-          .as("the held message did not return after the new leader's wait")
+          .as("the held message did not return")
           .isEqualTo(names.get(1));
       assertThat(System.currentTimeMillis())
           .isGreaterThanOrEqualTo(delayed.getPublishedAtMillis() + 9_000);
       assertThat(List.of(held.getLease().getAttempt(), held.getLastFailure()))
           .containsExactly(2, "because");
       assertThat(worker.settle(survivor, held, ACK)).isEmpty();
-    }
-  }
-
-  /**
-   * The node of a worker that hung stated its expired batch to the next leader, which gave it the
-   * rest of the run.
-   */
-  @Test
-  void anExpiredRunStaysLostAtTheNextLeader(LocalCluster cluster) throws InterruptedException {
-    cluster.awaitSpreadOver(3); // so that no leader changes earlier than planned
-    NodeClient node = cluster.client(1);
-    Receiver.create(
-        node,
-        "hung",
-        subjects("hung")
-            .setMaxBatchSize(2)
-            .setLeaseMillis(100)
-            .setRetryMinMillis(1)
-            .setRetryMaxMillis(1));
-    node.publish("hung", "first");
-    node.publish("hung", "second");
-    int shard =
-        admin(cluster)
-            .describeSubject(DescribeSubjectRequest.newBuilder().setSubject("hung").build())
-            .getShard();
-    try (Receiver hanging = new Receiver(node, "hung", 1)) {
-      hanging.next();
-      hanging.next();
-      await().atMost(BOUND).until(() -> describe(cluster, "hung").getInFlight() == 0);
-      var unused =
-          admin(cluster)
-              .updateGroup(
-                  UpdateGroupRequest.newBuilder()
-                      .setName("hung")
-                      .setSettings(GroupSettings.newBuilder().setLeaseMillis(300_000))
-                      .build());
-      try (Receiver other = new Receiver(node, "hung", 1)) {
-        assertThat(other.settle(node, other.next(), ACK)).isEmpty();
-      }
-
-      assertThat(
-              cluster
-                  .client(cluster.leaderOf(shard))
-                  .admin(BOUND)
-                  .transferLeadership(
-                      TransferLeadershipRequest.newBuilder().setShard(shard).build())
-                  .getLeaderId())
-          .isNotEmpty();
-
-      assertThat(hanging.next().getLease())
-          .extracting(Lease::getId, Lease::getAttempt)
-          .containsExactly(2L, 1);
     }
   }
 

@@ -22,6 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.MessageHandler;
 import org.raftbroker.client.WorkerOptions;
@@ -39,6 +41,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
  */
 @Tag("system")
 @Tag("slow")
+@Execution(ExecutionMode.SAME_THREAD) // one process can have only one private network
 class PartitionTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 
