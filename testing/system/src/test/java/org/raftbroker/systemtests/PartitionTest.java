@@ -22,8 +22,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.MessageHandler;
 import org.raftbroker.client.WorkerOptions;
@@ -41,7 +39,6 @@ import org.raftbroker.systemtests.load.LoadPlan;
  */
 @Tag("system")
 @Tag("slow")
-@Execution(ExecutionMode.SAME_THREAD) // one process can have only one private network
 class PartitionTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 

@@ -20,6 +20,7 @@ final class PrivateNetwork implements AutoCloseable {
   private final long run = ProcessHandle.current().pid() % 250;
   private final String prefix = "rbt" + run;
   private final List<String> namespaces = new ArrayList<>();
+  private final List<String> clientLinks = new ArrayList<>();
 
   private PrivateNetwork() {}
 
@@ -61,8 +62,8 @@ final class PrivateNetwork implements AutoCloseable {
     ip("-n", switchName(), "link", "set", port, "master", "br0", "up");
     ip("-n", node, "addr", "add", peerAddress(n) + "/24", "dev", "peers");
     ip("-n", node, "link", "set", "peers", "up");
-    // Linux removes this link together with the node's namespace.
     ip("link", "add", clientLink, "type", "veth", "peer", "name", "clients", "netns", node);
+    clientLinks.add(clientLink);
     ip("addr", "add", clientAddress(4 * n + 1) + "/30", "dev", clientLink);
     ip("link", "set", clientLink, "up");
     ip("-n", node, "addr", "add", clientAddress(4 * n + 2) + "/30", "dev", "clients");
@@ -110,6 +111,9 @@ final class PrivateNetwork implements AutoCloseable {
 
   @Override
   public void close() {
+    // A namespace outlives its deletion while it has sockets, and the next test needs these names.
+    clientLinks.forEach(name -> ip("link", "del", name));
+    clientLinks.clear();
     namespaces.forEach(name -> ip("netns", "del", name));
     namespaces.clear();
   }
