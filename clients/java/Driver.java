@@ -309,12 +309,12 @@ final class Driver {
       }
       case "hang" -> {
         if (delivery.attempt() == 1) {
-          Thread.sleep(Long.MAX_VALUE);
+          Thread.sleep(Long.MAX_VALUE); // until the worker interrupts the handler
         }
       }
       case "stuck" -> {
         try {
-          Thread.sleep(Long.MAX_VALUE);
+          Thread.sleep(Long.MAX_VALUE); // until the worker interrupts the handler
         } catch (InterruptedException e) {
           say("stopped", delivery.isLost());
         }

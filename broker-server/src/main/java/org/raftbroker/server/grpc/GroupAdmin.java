@@ -204,12 +204,7 @@ record GroupAdmin(Groups groups) {
                   ListRetriesResponse.newBuilder().addAllRetries(retries);
               if (retries.size() == pageSize) {
                 Retry last = retries.get(pageSize - 1);
-                page.setNextPageToken(
-                    token(
-                        DeadLetter.newBuilder()
-                            .setSubject(last.getSubject())
-                            .setId(last.getId())
-                            .build()));
+                page.setNextPageToken(token(last.getSubject(), last.getId()));
               }
               return page.build();
             });
@@ -273,14 +268,13 @@ record GroupAdmin(Groups groups) {
   }
 
   private static String token(DeadLetter last) {
+    return token(last.getSubject(), last.getId());
+  }
+
+  private static String token(String subject, long id) {
     return Base64.getUrlEncoder()
         .withoutPadding()
-        .encodeToString(
-            SubjectId.newBuilder()
-                .setSubject(last.getSubject())
-                .setId(last.getId())
-                .build()
-                .toByteArray());
+        .encodeToString(SubjectId.newBuilder().setSubject(subject).setId(id).build().toByteArray());
   }
 
   private static SubjectId letterIn(String token) {

@@ -44,7 +44,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
         client.consume(WorkerOptions.of(GROUP).withConcurrency(1_000), delivery -> {})) {
       publish(subjects, i -> "r.done." + i, i -> 0);
       while (client.groups().describe(GROUP).join().getBacklog() > 0) {
-        TimeUnit.SECONDS.sleep(1);
+        TimeUnit.SECONDS.sleep(1); // the backlog can only be polled
       }
       worker.drain();
     }

@@ -241,7 +241,7 @@ public final class Soak implements Callable<Integer> {
     do {
       Collections.shuffle(round, random);
       for (Fault fault : round) {
-        Thread.sleep(CALM.toMillis());
+        Thread.sleep(CALM.toMillis()); // the load runs undisturbed between two faults
         if (work.isDone()) {
           return;
         }
@@ -250,7 +250,7 @@ public final class Soak implements Callable<Integer> {
           case HANDLERS_FAIL -> {
             say("all handlers fail");
             board.setFailing(true);
-            Thread.sleep(OUTAGE.toMillis());
+            Thread.sleep(OUTAGE.toMillis()); // the length of the outage
             board.setFailing(false);
           }
           case WORKER_DIES -> {

@@ -152,7 +152,7 @@ class JavaClientTest {
           WorkerOptions.of("lease").withConcurrency(3),
           delivery -> {
             deliveries.add(delivery);
-            Thread.sleep(BOUND.toMillis());
+            Thread.sleep(BOUND.toMillis()); // until the worker interrupts the handler
           });
       Delivery slow = Objects.requireNonNull(deliveries.poll(BOUND.toSeconds(), TimeUnit.SECONDS));
 

@@ -106,7 +106,7 @@ class PartitionTest {
           overlaps.addAndGet(running.getAndIncrement());
           try {
             started.add(delivery.message().getId());
-            Thread.sleep(150);
+            Thread.sleep(150); // so that the batch outlasts the election and its timeouts
           } finally {
             running.decrementAndGet();
           }

@@ -51,7 +51,7 @@ public final class Jobs {
     byte[] body = new byte[BODY_BYTES];
     for (int job = 0; job < limit && !stopped; job++) {
       while (paused && !stopped) {
-        Thread.sleep(POLL.toMillis());
+        Thread.sleep(POLL.toMillis()); // until a restarted node has caught up
       }
       awaitFewerThan(MAX_BACKLOG);
       random.nextBytes(body);
@@ -79,7 +79,7 @@ public final class Jobs {
             "%s jobs are still not done after %s s; the first is jobs.%s"
                 .formatted(open.size(), MAX_STANDSTILL.toSeconds(), open.get(0)));
       }
-      Thread.sleep(POLL.toMillis());
+      Thread.sleep(POLL.toMillis()); // other processes mark jobs in a file, without a signal
       open.removeIf(board::isDone);
     }
     if (refused.isDone()) {
