@@ -150,7 +150,8 @@ final class GroupsCommand {
       description = {
         "Moves a group, or one of its subjects, backwards or forwards.",
         "Backwards, settled messages are delivered again; forwards, messages are skipped. Workers"
-            + " lose their leases there. Dead letters stay."
+            + " lose their leases there. Dead letters stay. --to also drops the resent ones"
+            + " that still wait, so let the workers finish those first."
       })
   void seek(
       @Mixin Named group,

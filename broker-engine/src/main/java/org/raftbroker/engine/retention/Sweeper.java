@@ -30,6 +30,7 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Proposes the subjects of one shard from which their policies remove something, while this node
@@ -56,6 +57,9 @@ final class Sweeper {
 
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;
 
+  /** An election causes fewer failures than this. */
+  private static final int FAILURES_TO_WARN = 10;
+
   private final ReplicatedShard shard;
   private final ShardReader reader;
   private final InstantSource clock;
@@ -69,6 +73,7 @@ final class Sweeper {
   private long collectedNanos;
   private @Nullable SubjectWalk walk;
   private long walkedNanos;
+  private long failures;
 
   Sweeper(ReplicatedShard shard, InstantSource clock, Scheduler thread) {
     this.shard = shard;
@@ -116,7 +121,7 @@ final class Sweeper {
   }
 
   private void retry(Throwable failure) {
-    log.atDebug()
+    log.atLevel(++failures == FAILURES_TO_WARN ? Level.WARN : Level.DEBUG)
         .setCause(failure)
         .addKeyValue("shard", shard.number())
         .log("cannot apply the retention policies; retrying");
@@ -132,6 +137,7 @@ final class Sweeper {
       walk = null;
       settled.clear();
       due.clear();
+      failures = 0;
       later(PERIOD);
       return;
     }
@@ -168,6 +174,7 @@ final class Sweeper {
             .whenComplete(
                 (outcome, failure) -> {
                   if (failure == null) {
+                    failures = 0;
                     later(pause);
                   } else {
                     retry(failure);

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -32,6 +33,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.Secret;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
+import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
@@ -39,13 +43,16 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveConfig;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.Archiver;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.retention.RetentionPolicy;
@@ -306,6 +313,33 @@ final class ArchivingTest {
       awaitAllArchived(cluster);
       assertThat(node.body(orders, 51)).isEqualTo("anew");
       assertThat(archivedSubject(orders).lastId()).isEqualTo(51);
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void settledMessagesLeaveTheArchiveAndTheOthersStay() throws Exception {
+    try (ThreeReplicas cluster = start("first", false)) {
+      ThreeReplicas.Node node = cluster.node("n1");
+      var policy = new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, true, 0);
+      var settings = LogGroupSettings.newBuilder().addSubjects(">").build();
+      var group = new Group("billing", settings, 1, 1, 1, 1, 0, Progress.NONE);
+      node.shard(0).submit(new ReplaceRetention(1, List.of(policy))).join();
+      publish(node, orders, 1, 50);
+      awaitAllArchived(cluster);
+
+      var leader = cluster.node(cluster.awaitLeader(0)).shard(0);
+      leader.propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group)).join();
+      var acks = LongStream.rangeClosed(1, 30).mapToObj(id -> Step.ack(orders, id, 1)).toList();
+      leader.propose(new AdvanceGroup(group.name(), group.epoch(), acks)).join();
+      leader.propose(new ApplyRetention(List.of(orders))).join();
+      cluster.running().forEach(each -> each.shard(0).readBarrier().join());
+      awaitRemoved(cluster);
+
+      assertThat(archive.read(orders, 1, 30, 1 << 20).get().messages()).isEmpty();
+      assertThat(archive.read(orders, 31, 50, 1 << 20).get().messages()).hasSize(20);
+      assertThat(reasonOfFetch(node, 30)).isEqualTo(Reason.MESSAGE_REMOVED);
     } finally {
       stopArchivers();
     }
