@@ -317,14 +317,16 @@ public final class RatisNode implements AutoCloseable {
     maintenance.stopAskingForLeadership();
     List<CompletableFuture<String>> transfers =
         replicas.stream()
-            .filter(replica -> replica.log.leads())
+            .filter(replica -> replica.log.leads() && replica.group.voters().size() > 1)
             .map(replica -> replica.transferLeadership(null))
             .toList();
     try {
       CompletableFuture.allOf(transfers.toArray(CompletableFuture[]::new))
           .get(HAND_OVER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException | TimeoutException e) {
-      log.atWarn().setCause(e).log("some shards were not handed over; they elect a new leader");
+      log.atWarn()
+          .addKeyValue("why", e.getCause() == null ? "timed out" : e.getCause().getMessage())
+          .log("some shards were not handed over; they elect a new leader");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
