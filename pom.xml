@@ -28,7 +28,10 @@
     <module>testing/simulation</module>
     <module>broker-server</module>
     <module>clients/java</module>
+    <module>clients/junit</module>
+    <module>clients/spring</module>
     <module>broker-cli</module>
+    <module>distribution</module>
     <module>testing/system</module>
   </modules>
 
@@ -74,6 +77,7 @@
     <picocli.version>4.7.7</picocli.version>
     <postgresql.version>42.7.14</postgresql.version>
     <prometheus.version>1.7.0</prometheus.version>
+    <protobuf.oldest.version>3.25.9</protobuf.oldest.version>
     <protobuf.version>4.36.2</protobuf.version>
     <!-- We override its internals: read docs/ratis.md before you change it. -->
     <ratis.version>3.3.0</ratis.version>
@@ -417,6 +421,11 @@
       <plugins>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-assembly-plugin</artifactId>
+          <version>3.7.1</version>
+        </plugin>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-clean-plugin</artifactId>
           <version>3.5.0</version>
         </plugin>
@@ -648,7 +657,7 @@
 
   <profiles>
     <profile>
-      <!-- For the quick tier of ./test: compiles without Error Prone, which takes most of the time of a build. -->
+      <!-- For ./quickstart and the quick tier of ./test: compiles without Error Prone, which takes most of the time of a build. -->
       <id>quick</id>
       <properties>
         <enforcer.skip>true</enforcer.skip>
@@ -667,6 +676,39 @@
               <compilerArgs combine.self="override" />
               <annotationProcessorPaths combine.self="override" />
             </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- A plugin that is only skipped is still downloaded, with its libraries. -->
+      <id>no-tests</id>
+      <activation>
+        <property>
+          <name>maven.test.skip</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>convergence</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
           </plugin>
         </plugins>
       </build>

@@ -124,22 +124,17 @@
             <phase>package</phase>
             <configuration>
               <includeScope>runtime</includeScope>
-              <outputDirectory>${project.build.directory}/lib</outputDirectory>
+              <outputDirectory>${project.basedir}/target/lib</outputDirectory>
             </configuration>
           </execution>
         </executions>
       </plugin>
       <plugin>
-        <!-- The version option of brokerctl reads the manifest. -->
+        <!-- Beside its libraries, whichever profile has built it. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
-          <archive>
-            <manifest>
-              <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
-              <mainClass>org.raftbroker.cli.Brokerctl</mainClass>
-            </manifest>
-          </archive>
+          <outputDirectory>${project.basedir}/target/lib</outputDirectory>
         </configuration>
       </plugin>
     </plugins>

@@ -95,10 +95,24 @@
       <artifactId>raftbroker-proto</artifactId>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <groupId>org.raftbroker</groupId>
-      <artifactId>test-servers</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
+
+  <profiles>
+    <profile>
+      <!-- So that a build without tests does not download the databases. -->
+      <id>tests</id>
+      <activation>
+        <property>
+          <name>!maven.test.skip</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>org.raftbroker</groupId>
+          <artifactId>test-servers</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -1,6 +1,7 @@
 # The image of one RaftBroker node. docker/compose.yaml uses it, and you can use it elsewhere. From the root of the repository:
 #
 #   docker build -f docker/Dockerfile -t raftbroker .
+#   docker run --rm -p 127.0.0.1:9091:9091 -p 127.0.0.1:9391:9391 raftbroker --dev
 #
 # docs/operations.md describes what a container needs.
 
@@ -9,7 +10,6 @@ WORKDIR /src
 COPY pom.xml ./
 COPY .mvn/ .mvn/
 COPY proto/ proto/
-COPY testing/servers/ testing/servers/
 COPY broker-model/ broker-model/
 COPY broker-storage/ broker-storage/
 COPY broker-raft/ broker-raft/
@@ -17,16 +17,21 @@ COPY broker-engine/ broker-engine/
 COPY broker-server/ broker-server/
 COPY clients/java/ clients/java/
 COPY broker-cli/ broker-cli/
+COPY distribution/ distribution/
 COPY bin/ bin/
 COPY docker/assemble docker/
 COPY LICENSE ./
 # Not built here, but Maven reads the POM of every module.
+COPY clients/junit/pom.xml clients/junit/
+COPY clients/spring/pom.xml clients/spring/
+COPY testing/servers/pom.xml testing/servers/
+COPY testing/servers/cassandra/pom.xml testing/servers/cassandra/
 COPY testing/simulation/pom.xml testing/simulation/
 COPY testing/system/pom.xml testing/system/
 # Only a build: ./test runs the tests.
 RUN --mount=type=cache,target=/maven \
-    mvn -B -ntp -Dmaven.repo.local=/maven -Dmaven.test.skip=true -pl broker-server,broker-cli -am package
-RUN mkdir /image && docker/assemble /image/raftbroker --java /image/java
+    mvn -B -ntp -Dmaven.repo.local=/maven -Dmaven.test.skip=true -pl distribution -am package
+RUN docker/assemble /image
 # docker/compose.yaml uses openssl in this stage to create a certificate. The final image does not need it.
 RUN openssl version
 
@@ -34,10 +39,11 @@ RUN openssl version
 # which then is process 1 and receives SIGTERM.
 FROM docker.io/library/debian:bookworm-slim
 COPY --from=build /image/java/ /opt/java/
-# The same layout as a working copy, because the launchers search for the programs relative to themselves.
 COPY --from=build /image/raftbroker/ /opt/raftbroker/
 WORKDIR /opt/raftbroker
 ENV JAVA_HOME=/opt/java PATH="/opt/raftbroker/bin:$PATH"
+# With --dev: a published port does not reach the loopback interface of a container.
+ENV RAFTBROKER_DEV_HOST=0.0.0.0
 # Fail the build if the base image or this Java lacks something that the programs need.
 RUN broker-server --version && brokerctl --version && archive-classes \
     && install --directory --owner=10001 --group=10001 --mode=0700 /var/lib/raftbroker

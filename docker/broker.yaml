@@ -1,5 +1,5 @@
-# The configuration of all three nodes of docker/compose.yaml. The environment there sets what differs or is secret: node.id
-# and postgres.password.
+# The configuration of all three nodes of docker/compose.yaml. The environment there sets what differs or is secret: node.id,
+# archive.enabled and postgres.password.
 cluster:
   name: compose
   members:
@@ -17,8 +17,6 @@ listen:
 security:
   # compose.yaml publishes the ports only on 127.0.0.1.
   insecure: true
-archive:
-  enabled: true
 cassandra:
   contactPoints: cassandra:9042
   localDatacenter: datacenter1

@@ -1,8 +1,13 @@
-# A RaftBroker cluster on one machine: three nodes with shared storage (Cassandra and PostgreSQL), Envoy in front of them, and
-# Prometheus and Grafana to monitor them. From the root of the repository:
+# Three RaftBroker nodes on one machine. From the root of the repository:
 #
 #   docker compose -f docker/compose.yaml up --build --wait   builds, starts, and returns when all services are ready
-#   docker compose -f docker/compose.yaml down                stops and keeps the data; --volumes deletes the data
+#   docker compose -f docker/compose.yaml --profile '*' down  stops and keeps the data; --volumes deletes the data
+#
+# Profiles add services; give each one before "up":
+#
+#   --profile envoy        Envoy in front of the nodes
+#   --profile monitoring   Prometheus and Grafana
+#   --profile databases    Cassandra and PostgreSQL. The nodes use them if BROKER_ARCHIVE_ENABLED=true is set at every start
 #
 # From this machine, clients reach node N at 127.0.0.1:909N; its metrics and health are at 127.0.0.1:939N. Only brokerctl cluster does
 # not work with these addresses: it calls the members by their names in the containers' network, and would report them as down. Run it
@@ -20,8 +25,8 @@
 # The nodes are not secured: every user of this machine may do everything (docs/security.md).
 # Only the containers can reach the databases. Cassandra requires no login.
 #
-# All containers together may use 6.5 GiB of memory. If this machine fails, everything fails: in production, run each node and each
-# database on its own machine.
+# The nodes may use 2.3 GiB of memory, and all containers together 6.5 GiB. If this machine fails, everything fails: in production, run
+# each node and each database on its own machine.
 name: raftbroker
 
 x-broker: &broker
@@ -33,8 +38,8 @@ x-broker: &broker
     - source: broker
       target: /etc/raftbroker/broker.yaml
   depends_on:
-    cassandra: {condition: service_healthy}
-    postgres: {condition: service_healthy}
+    cassandra: {condition: service_healthy, required: false}
+    postgres: {condition: service_healthy, required: false}
   # A node that is out of memory exits and must be restarted.
   restart: unless-stopped
   # Longer than shutdown.timeout plus the 10 s after which a node ends itself.
@@ -48,6 +53,7 @@ x-broker: &broker
   security_opt: ["no-new-privileges:true"]
 
 x-broker-environment: &broker-environment
+  BROKER_ARCHIVE_ENABLED: ${BROKER_ARCHIVE_ENABLED:-false}
   # The default is safe only if you are the only user of this machine. Otherwise set the variable before the first start, because
   # PostgreSQL reads its password only when it creates its database.
   BROKER_POSTGRES_PASSWORD: ${BROKER_POSTGRES_PASSWORD:-local_only}
@@ -78,6 +84,7 @@ services:
     volumes: ["n3:/var/lib/raftbroker"]
 
   cassandra:
+    profiles: [databases]
     image: docker.io/library/cassandra:5.0
     environment:
       # By default Cassandra takes half of the machine's memory, up to 8 GiB. Its start script needs both variables or none.
@@ -95,6 +102,7 @@ services:
     mem_limit: 2g
 
   postgres:
+    profiles: [databases]
     image: docker.io/library/postgres:18
     environment:
       POSTGRES_USER: raftbroker
@@ -116,6 +124,7 @@ services:
   # Creates the files that Envoy needs but the repository does not contain: a certificate (once) and the compiled contract. Then it
   # sleeps, because "up --wait" would treat a service that ends as failed.
   envoy-files:
+    profiles: [envoy]
     build:
       context: ..
       dockerfile: docker/Dockerfile
@@ -144,6 +153,7 @@ services:
     mem_limit: 64m
 
   envoy:
+    profiles: [envoy]
     image: docker.io/envoyproxy/envoy:v1.40.0
     depends_on:
       envoy-files: {condition: service_healthy}
@@ -169,6 +179,7 @@ services:
     security_opt: ["no-new-privileges:true"]
 
   prometheus:
+    profiles: [monitoring]
     image: docker.io/prom/prometheus:v3.5.0
     command: [--config.file=/etc/prometheus/prometheus.yaml, --storage.tsdb.path=/prometheus]
     configs:
@@ -189,6 +200,7 @@ services:
     mem_limit: 512m
 
   grafana:
+    profiles: [monitoring]
     image: docker.io/grafana/grafana:12.1.0
     environment:
       RAFTBROKER_DASHBOARDS: /etc/raftbroker-dashboards

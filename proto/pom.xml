@@ -11,6 +11,11 @@
   <artifactId>raftbroker-proto</artifactId>
   <name>RaftBroker contract</name>
 
+  <properties>
+    <!-- The oldest runtime that clients may use. Code that it generates also runs on 4.28 and newer; the reverse is not true. -->
+    <protobuf.version>${protobuf.oldest.version}</protobuf.version>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.api.grpc</groupId>
@@ -76,7 +81,7 @@
               <incrementalCompilation>false</incrementalCompilation>
               <registerAsCompilationRoot>false</registerAsCompilationRoot>
               <!-- Envoy needs this compiled contract to translate JSON (deploy/envoy). -->
-              <outputDescriptorFile>${project.build.directory}/raftbroker.protoset</outputDescriptorFile>
+              <outputDescriptorFile>${project.basedir}/target/raftbroker.protoset</outputDescriptorFile>
               <outputDescriptorIncludeImports>true</outputDescriptorIncludeImports>
             </configuration>
           </execution>

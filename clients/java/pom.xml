@@ -12,6 +12,11 @@
   <artifactId>broker-client</artifactId>
   <name>RaftBroker client for Java</name>
 
+  <properties>
+    <!-- The oldest runtime that clients may use. Code that it generates also runs on 4.28 and newer; the reverse is not true. -->
+    <protobuf.version>${protobuf.oldest.version}</protobuf.version>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.api.grpc</groupId>

@@ -151,7 +151,7 @@ spec:
                 command: [sleep, "5"]
           resources:
             requests: {cpu: 500m, memory: 768Mi}
-            # Enough for the default settings; a larger heap (BROKER_JAVA_OPTS) needs more. No limit for the processor, because a
+            # The least that a node needs; its heap and caches grow with the limit. No limit for the processor, because a
             # throttled node misses elections.
             limits: {memory: 768Mi}
           securityContext:

@@ -91,8 +91,47 @@
       <artifactId>broker-client</artifactId>
     </dependency>
     <dependency>
+      <!-- Only the order of the build. -->
+      <groupId>org.raftbroker</groupId>
+      <artifactId>distribution</artifactId>
+      <version>${project.version}</version>
+      <type>pom</type>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <!-- Only the order of the build. -->
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-junit</artifactId>
+      <version>${project.version}</version>
+      <type>pom</type>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
       <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto</artifactId>
+    </dependency>
+    <dependency>
+      <!-- Only the order of the build. -->
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-spring-boot-starter</artifactId>
+      <version>${project.version}</version>
+      <type>pom</type>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>

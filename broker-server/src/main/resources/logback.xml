@@ -62,6 +62,9 @@
   <!-- Warns, with a stack trace, of every stream that a client gives up before it has read everything. -->
   <logger name="io.grpc.netty.NettyServerHandler" level="ERROR"/>
 
+  <!-- Warns if the machine has only a loopback interface, which does no harm. -->
+  <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
+
   <!-- Libraries, Ratis, gRPC and Netty among them: what they say at INFO is of no use at night. -->
   <root level="WARN">
     <appender-ref ref="stderr"/>

@@ -73,6 +73,7 @@ public final class Brokerctl {
           TenantsCommand.class,
           VerifyCommand.class,
           BenchCommand.class,
+          DevCommand.class,
           CompletionCommand.class);
 
   private static final char REPLACEMENT_CHARACTER = 0xFFFD;

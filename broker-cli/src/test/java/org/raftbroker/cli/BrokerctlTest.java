@@ -573,6 +573,7 @@ class BrokerctlTest {
         List.of("cluster", "pause"),
         List.of("cluster", "resume"),
         List.of("verify"),
+        List.of("dev", "up"),
         List.of("bench"),
         List.of("bench", "publish"),
         List.of("bench", "fetch"),

@@ -362,6 +362,10 @@ public final class BrokerNode {
             && !VOTING.contains(shard.status().role()));
   }
 
+  boolean isReady() {
+    return readiness().ready();
+  }
+
   /** Returns whether clients should use this node. Any thread; does not block. */
   private Readiness readiness() {
     List<String> reasons = new ArrayList<>();

@@ -1,9 +1,14 @@
 package org.raftbroker.server;
 
+import static java.util.Objects.requireNonNull;
+
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -13,23 +18,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.bridge.SLF4JBridgeHandler;
 import picocli.CommandLine;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IVersionProvider;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The process of one node. */
 @Command(
     name = "broker-server",
     description = "Runs one RaftBroker node until it is stopped (SIGTERM or Ctrl-C).",
+    customSynopsis = {
+      "broker-server --config=FILE [--show-config] [--recover-from-archive]",
+      "       broker-server --dev [OPTIONS]"
+    },
     mixinStandardHelpOptions = true,
     versionProvider = Main.Version.class,
     sortOptions = false,
     footer = {
       "",
       "Every key of the configuration can be set by an environment variable: BROKER_ and its path in upper case, as in"
-          + " BROKER_NODE_DATADIR. BROKER_LOG_LEVEL and BROKER_LOG_FORMAT=json change the log.",
+          + " BROKER_NODE_DATADIR. BROKER_LOG_LEVEL and BROKER_LOG_FORMAT=json change the log."
+          + " BROKER_MEMORY, such as 2GiB, says how much of the machine's memory the node may use.",
       "",
       "Exit codes: 0 stopped on request, 1 failed to start or stop, 2 invalid options or settings."
     })
@@ -42,12 +55,13 @@ public final class Main implements Callable<Integer> {
   /** A stop that exceeds its timeouts by this is killed; acknowledged messages are on disk. */
   private static final long STOP_GRACE_SECONDS = 10;
 
+  private static final Duration READY_POLL = Duration.ofMillis(20);
+
   @Option(
       names = "--config",
-      required = true,
       paramLabel = "FILE",
       description = "The configuration of this node, in YAML.")
-  private Path configFile;
+  private @Nullable Path configFile;
 
   @Option(
       names = "--show-config",
@@ -61,6 +75,11 @@ public final class Main implements Callable<Integer> {
           "After the loss of every node's disk: rebuild empty shards from PostgreSQL and Cassandra."
               + " Has no effect on a cluster that still has its disks.")
   private boolean recoverFromArchive;
+
+  @ArgGroup(exclusive = false, heading = "%nFor development:%n")
+  private @Nullable DevNode dev;
+
+  @Spec private CommandSpec spec;
 
   public static void main(String[] args) {
     if (Runtime.getRuntime().availableProcessors() <= 2) {
@@ -95,36 +114,75 @@ public final class Main implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
+    if ((configFile == null) == (dev == null)) {
+      throw new ParameterException(
+          spec.commandLine(), "Give either --config=FILE, or --dev for one node without a file");
+    }
     NodeConfig config;
     try {
-      config = NodeConfig.load(configFile, System.getenv());
+      Path file = dev == null ? requireNonNull(configFile) : dev.prepare();
+      config = NodeConfig.load(file, System.getenv());
       if (showConfig) {
-        NodeConfig.settings(configFile, System.getenv()).forEach(System.out::println);
-        return 0;
+        NodeConfig.settings(file, System.getenv()).forEach(System.out::println);
+        return cleanUp(0);
       }
     } catch (ConfigException e) {
       System.err.println(e.getMessage());
-      return EXIT_USAGE;
+      return cleanUp(EXIT_USAGE);
+    } catch (IOException e) {
+      System.err.println("cannot write the data (" + e + "); name a directory with --data-dir");
+      return cleanUp(EXIT_FAILED);
     }
     config.warnings().forEach(warning -> log.atWarn().log(warning));
-    BrokerNode node;
-    try {
-      node = new BrokerNode(config, Version.text(), recoverFromArchive);
-      node.start();
-    } catch (IOException | RuntimeException | Error e) {
-      log.atError()
-          .setCause(e instanceof IOException ? null : e)
-          .log("cannot start: {}", e.getMessage());
-      // Some parts are already running, and their threads would keep the process alive.
-      Runtime.getRuntime().halt(EXIT_FAILED);
-      return EXIT_FAILED;
+    CompletableFuture<BrokerNode> started = new CompletableFuture<>();
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, config), "stop"));
+    started.complete(start(config));
+    if (dev != null) {
+      while (!started.join().isReady()) {
+        Thread.sleep(READY_POLL.toMillis());
+      }
+      System.out.println(dev.welcome(config.self()));
     }
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(node, config), "stop"));
     new CountDownLatch(1).await(); // the shutdown hook ends the process
     return 0;
   }
 
-  private static void stop(BrokerNode node, NodeConfig config) {
+  private BrokerNode start(NodeConfig config) {
+    try {
+      BrokerNode node = new BrokerNode(config, Version.text(), recoverFromArchive);
+      node.start();
+      return node;
+    } catch (IOException | RuntimeException | Error e) {
+      log.atError()
+          .setCause(e instanceof IOException ? null : e)
+          .log("cannot start: {}", e.getMessage());
+      if (dev != null && e instanceof IOException) {
+        System.err.println(
+            "To run a second node, give it another --port, --http-port and --data-dir.");
+      }
+      // Some parts are already running, and their threads would keep the process alive.
+      Runtime.getRuntime().halt(cleanUp(EXIT_FAILED));
+      throw new AssertionError("the process has ended", e);
+    }
+  }
+
+  /** Deletes temporary data, and returns the exit code. */
+  private int cleanUp(int code) {
+    try {
+      if (dev != null) {
+        dev.cleanUp();
+      }
+      return code;
+    } catch (IOException | UncheckedIOException e) {
+      log.atError().log("cannot delete the temporary data: {}", e.toString());
+      return EXIT_FAILED;
+    }
+  }
+
+  private void stop(CompletableFuture<BrokerNode> started, NodeConfig config) {
+    if (dev == null && !started.isDone()) {
+      return; // a start may replay a long log, and survives being killed
+    }
     Thread watchdog =
         new Thread(
             () -> {
@@ -142,7 +200,7 @@ public final class Main implements Callable<Integer> {
     watchdog.start();
     int code = EXIT_FAILED;
     try {
-      node.stop();
+      started.join().stop();
       code = 0;
     } catch (IOException | RuntimeException e) {
       log.atError().setCause(e).log("the node did not stop cleanly");
@@ -150,7 +208,7 @@ public final class Main implements Callable<Integer> {
       Thread.currentThread().interrupt();
     }
     // A requested stop is a success, but Java would exit with 128 plus the signal's number.
-    Runtime.getRuntime().halt(code);
+    Runtime.getRuntime().halt(cleanUp(code));
   }
 
   /** The version that the build wrote into the jar. */

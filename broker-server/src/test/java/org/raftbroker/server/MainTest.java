@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The messages for wrong options. */
 final class MainTest {
@@ -25,6 +27,18 @@ final class MainTest {
   void anOptionThatIsMissingIsNamed() {
     assertThat(run()).isEqualTo(2);
 
-    assertThat(err.toString()).contains("--config=FILE").contains("--help");
+    assertThat(err.toString()).contains("--config=FILE", "--dev", "--help");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "--dev --config x.yaml, Give either",
+    "--config x.yaml --port 1, --dev",
+    "--dev --port 65536, not a port from 0 to 65535"
+  })
+  void wrongOptionsOfADevelopmentNodeAreRefused(String arguments, String reason) {
+    assertThat(run(arguments.split(" ", -1))).isEqualTo(2);
+
+    assertThat(err.toString()).contains(reason);
   }
 }

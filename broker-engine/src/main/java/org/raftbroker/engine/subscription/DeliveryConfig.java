@@ -1,5 +1,9 @@
 package org.raftbroker.engine.subscription;
 
+import static org.raftbroker.config.ConfigSection.GIB;
+import static org.raftbroker.config.ConfigSection.KIB;
+import static org.raftbroker.config.ConfigSection.MIB;
+
 import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 
@@ -8,8 +12,8 @@ import org.raftbroker.config.ConfigSection;
  * {@code tailBytes}.
  *
  * @param tailBytes memory for the newest messages of all subjects with subscriptions; 256 KiB to 16
- *     GiB, default 32 MiB. Subscriptions that keep up read from it instead of the store. The oldest
- *     messages are dropped first
+ *     GiB, default a seventh of the heap, but at least 32 MiB. Subscriptions that keep up read from
+ *     it instead of the store. The oldest messages are dropped first
  * @param subjectTailBytes most of this memory for one subject: a quarter, so that one busy subject
  *     cannot use all of it
  * @param readBytes most bytes of one read of the store for a subscription that is behind; 256 KiB.
@@ -28,15 +32,15 @@ public record DeliveryConfig(
     Duration progressInterval) {
   public static final DeliveryConfig DEFAULT =
       new DeliveryConfig(
-          32L * ConfigSection.MIB,
-          8L * ConfigSection.MIB,
-          256 * ConfigSection.KIB,
+          32L * MIB,
+          8L * MIB,
+          256 * KIB,
           Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8)),
           Duration.ofSeconds(10));
 
-  public static DeliveryConfig read(ConfigSection yaml) {
-    long tailBytes =
-        yaml.bytes("tailBytes", DEFAULT.tailBytes, 256 * ConfigSection.KIB, 16 * ConfigSection.GIB);
+  public static DeliveryConfig read(ConfigSection yaml, long heapBytes) {
+    long ifAbsent = Math.max(DEFAULT.tailBytes, heapBytes / 7 / MIB * MIB);
+    long tailBytes = yaml.bytes("tailBytes", ifAbsent, 256 * KIB, 16 * GIB);
     return new DeliveryConfig(
         tailBytes, tailBytes / 4, DEFAULT.readBytes, DEFAULT.readThreads, DEFAULT.progressInterval);
   }

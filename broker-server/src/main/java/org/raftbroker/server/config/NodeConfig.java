@@ -80,6 +80,8 @@ public record NodeConfig(
     ConfigSection membership = yaml.section("membership");
     boolean hasGossip = self.map(Member::gossip).isPresent();
     MembershipConfig provider = MembershipConfig.read(membership, hasGossip);
+    // The defaults of caches follow the heap, but must stay within their limits.
+    long heapBytes = Math.min(Runtime.getRuntime().maxMemory(), 64 * ConfigSection.GIB);
     NodeConfig config =
         new NodeConfig(
             cluster,
@@ -96,12 +98,12 @@ public record NodeConfig(
                 provider.provider() != MembershipConfig.Provider.STATIC),
             GroupCommitConfig.read(yaml.section("groupCommit")),
             RaftConfig.read(yaml.section("raft")),
-            StoreConfig.read(yaml.section("store")),
+            StoreConfig.read(yaml.section("store"), heapBytes),
             DiskConfig.read(yaml.section("disk")),
             ArchiveConfig.read(yaml.section("archive")),
             CassandraConfig.read(yaml.section("cassandra")),
             PostgresConfig.read(yaml.section("postgres")),
-            DeliveryConfig.read(yaml.section("delivery")),
+            DeliveryConfig.read(yaml.section("delivery"), heapBytes),
             LimitsConfig.read(yaml.section("limits")),
             PlacementConfig.read(yaml.section("placement")),
             ConsoleConfig.read(yaml.section("http").section("console")),
@@ -125,7 +127,7 @@ public record NodeConfig(
           key,
           "must be at most half of the heap, here "
               + (most / ConfigSection.MIB)
-              + " MiB; a larger heap allows more (-Xmx in BROKER_JAVA_OPTS)");
+              + " MiB; a larger heap allows more (BROKER_MEMORY)");
     }
   }
 

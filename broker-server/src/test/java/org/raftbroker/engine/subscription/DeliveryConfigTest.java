@@ -2,6 +2,7 @@ package org.raftbroker.engine.subscription;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -18,8 +19,9 @@ final class DeliveryConfigTest {
   @TempDir private Path directory;
 
   @Test
-  void absentKeysHaveTheDefaults() throws IOException {
-    assertThat(read("")).isEqualTo(DeliveryConfig.DEFAULT);
+  void theTailIsASeventhOfTheHeapByDefault() throws IOException {
+    assertThat(read("").tailBytes())
+        .isCloseTo(Runtime.getRuntime().maxMemory() / 7, within(1L << 20));
   }
 
   @Test

@@ -62,6 +62,15 @@ class ComposeFileTest {
             });
   }
 
+  @Test
+  void onlyTheBrokersStartWithoutAProfile() {
+    compose
+        .services()
+        .forEach(
+            (name, service) ->
+                assertThat(service.texts("profiles")).as(name).hasSize(service.isBroker() ? 0 : 1));
+  }
+
   /** In the containers' network, the name of a service is its address. */
   @Test
   void membersAreDialledByTheNamesOfTheirServices() {
@@ -85,7 +94,7 @@ class ComposeFileTest {
     for (Service service : brokers().values()) {
       NodeConfig config = config(service);
 
-      assertThat(config.archive().enabled()).isTrue();
+      assertThat(service.environment()).containsEntry("BROKER_ARCHIVE_ENABLED", "false");
       assertThat(config.cassandra().contactPoints())
           .containsExactly(new Address("cassandra", 9042));
       Matcher url = JDBC_URL.matcher(config.postgres().url());
@@ -145,11 +154,9 @@ class ComposeFileTest {
                   .contains("HEALTHCHECK ")
                   .contains("/dev/tcp/127.0.0.1/" + config(service).self().http().port() + " ")
                   .contains("GET /readyz ");
+              var ifStarted = Map.of("condition", "service_healthy", "required", false);
               assertThat(service.section("depends_on"))
-                  .isEqualTo(
-                      Map.of(
-                          "cassandra", Map.of("condition", "service_healthy"),
-                          "postgres", Map.of("condition", "service_healthy")));
+                  .isEqualTo(Map.of("cassandra", ifStarted, "postgres", ifStarted));
             });
   }
 

@@ -74,7 +74,7 @@ class ConfigProblemsTest {
             GOOD + "store: {writeBufferBytes: 1GiB}\n",
             "line 11: store.writeBufferBytes is \"1GiB\"; must be at most half of the heap, here "
                 + (Runtime.getRuntime().maxMemory() >> 21)
-                + " MiB; a larger heap allows more (-Xmx in BROKER_JAVA_OPTS)"),
+                + " MiB; a larger heap allows more (BROKER_MEMORY)"),
         file(
             "key twice",
             GOOD + "shutdown:\n  timeout: 5s\n  timeout: 6s\n",
@@ -117,9 +117,9 @@ class ConfigProblemsTest {
                 + " such as 65536, 64KiB or 4MiB (default 8GiB)"),
         file(
             "size beyond any",
-            GOOD + "store:\n  blockCacheBytes: 99999999TiB\n",
-            "line 12: store.blockCacheBytes is \"99999999TiB\"; must be a size from 4MiB to 64GiB,"
-                + " such as 65536, 64KiB or 4MiB (default 32MiB)"),
+            GOOD + "store:\n  writeBufferBytes: 99999999TiB\n",
+            "line 12: store.writeBufferBytes is \"99999999TiB\"; must be a size from 8MiB to 16GiB,"
+                + " such as 65536, 64KiB or 4MiB (default 40MiB)"),
         file(
             "time without a unit",
             GOOD + "shutdown:\n  timeout: 20\n",

@@ -2,6 +2,7 @@ package org.raftbroker.server.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
 import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import java.io.IOException;
@@ -52,7 +53,9 @@ class NodeConfigTest {
     assertThat(config.cluster().shards()).isEqualTo(1);
     assertThat(config.cluster().replicas()).isEqualTo(3);
     assertThat(config.groupCommit()).isEqualTo(GroupCommitConfig.DEFAULT);
-    assertThat(config.store()).isEqualTo(StoreConfig.DEFAULT);
+    assertThat(config.store().writeBufferBytes()).isEqualTo(StoreConfig.DEFAULT.writeBufferBytes());
+    assertThat(config.store().blockCacheBytes())
+        .isCloseTo(Runtime.getRuntime().maxMemory() / 7, within(1L << 20));
     assertThat(config.archive()).isEqualTo(ArchiveConfig.DEFAULT);
     assertThat(config.cassandra()).isEqualTo(CassandraConfig.DEFAULT);
     assertThat(config.postgres()).isEqualTo(PostgresConfig.DEFAULT);

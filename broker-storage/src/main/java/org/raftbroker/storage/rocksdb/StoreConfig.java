@@ -9,17 +9,18 @@ import org.raftbroker.config.ConfigSection;
  * The memory of the embedded store. YAML section {@code store}; all sizes are for the node, shared
  * by its shards.
  *
- * @param blockCacheBytes cache of data read from disk; 4 MiB to 64 GiB, default 32 MiB. The
- *     operating system's page cache serves what does not fit
+ * @param blockCacheBytes cache of data read from disk; 4 MiB to 64 GiB, default a seventh of the
+ *     heap's size, but at least 32 MiB. The operating system's page cache serves what does not fit
  * @param writeBufferBytes memory for the newest messages before they are written to a file; 8 MiB
  *     to 16 GiB, default 40 MiB. Larger buffers make fewer, larger files
  */
 public record StoreConfig(long blockCacheBytes, long writeBufferBytes) {
   public static final StoreConfig DEFAULT = new StoreConfig(32L * MIB, 40L * MIB);
 
-  public static StoreConfig read(ConfigSection yaml) {
+  public static StoreConfig read(ConfigSection yaml, long heapBytes) {
+    long cacheBytes = Math.max(DEFAULT.blockCacheBytes, heapBytes / 7 / MIB * MIB);
     return new StoreConfig(
-        yaml.bytes("blockCacheBytes", DEFAULT.blockCacheBytes, 4L * MIB, 64 * GIB),
+        yaml.bytes("blockCacheBytes", cacheBytes, 4L * MIB, 64 * GIB),
         yaml.bytes("writeBufferBytes", DEFAULT.writeBufferBytes, 8L * MIB, 16 * GIB));
   }
 }

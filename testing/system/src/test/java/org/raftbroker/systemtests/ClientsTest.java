@@ -2,11 +2,13 @@ package org.raftbroker.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.client.BrokerClient;
@@ -53,6 +55,37 @@ class ClientsTest {
       assertThat(admin.groups().describe("billing").join().getBacklog()).isZero();
       admin.groups().delete("billing").join();
     }
+  }
+
+  @Test
+  void theTestInThePythonReadmeGetsItsOwnNode() throws Exception {
+    ClientProgram.build("python");
+    String pytest = "clients/target/python/.venv/bin/python -m pytest -p no:cacheprovider";
+
+    assertThat(
+            Shell.run(
+                "env RAFTBROKER_HOME=\"$PWD\" " + pytest + " clients/target/python/test_hello.py"))
+        .contains("1 passed");
+  }
+
+  /** The oldest runtime is the one that the client declares, so all other tests use it. */
+  @ParameterizedTest
+  @Tag("slow")
+  @ValueSource(strings = {"4.28.3", "4.37.1"})
+  void theJavaClientRunsOnNewerProtobuf(String version, LocalCluster cluster, @TempDir Path jars)
+      throws Exception {
+    ClientProgram.build("java");
+    Path project = ClientProgram.directory("java");
+    Shell.run(
+        "mvn -B -q -N dependency:copy -Dartifact=com.google.protobuf:protobuf-java:%s -DoutputDirectory=%s"
+            .formatted(version, jars));
+
+    String printed =
+        Shell.run(
+            "java -cp '%s/*:%2$s/target/dependency/*' %2$s/Hello.java %3$s"
+                .formatted(jars, project, address(cluster, 1)));
+
+    assertThat(printed).matches("published (\\d+)\nreceived \\1 hello");
   }
 
   private static ClientProgram startWorker(

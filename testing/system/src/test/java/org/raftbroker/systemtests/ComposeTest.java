@@ -15,7 +15,8 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 class ComposeTest {
   /** A separate project name, so that a user's own cluster and its volumes are not touched. */
   private static final String COMPOSE =
-      "docker compose --project-name raftbroker-test --file docker/compose.yaml ";
+      "env BROKER_ARCHIVE_ENABLED=true docker compose --project-name raftbroker-test"
+          + " --file docker/compose.yaml --profile '*' ";
 
   @BeforeEach
   void requireCompose() throws Exception {

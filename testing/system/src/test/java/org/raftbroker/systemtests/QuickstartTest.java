@@ -55,7 +55,7 @@ class QuickstartTest {
 
     String status = Shell.run("./quickstart --status");
     for (int node = 1; node <= 3; node++) {
-      assertThat(status).containsPattern("(?m)^n" + node + " .*pid " + pid(node));
+      assertThat(status).containsPattern("(?m)^n" + node + " +ready +" + pid(node));
     }
     assertThat(Shell.run("./quickstart")).contains("runs already");
 

@@ -94,6 +94,11 @@ final class Shell implements AutoCloseable {
     return process.isAlive();
   }
 
+  /** Sends SIGTERM. */
+  void terminate() {
+    process.destroy();
+  }
+
   /** Sends SIGINT, as Ctrl-C does. */
   void interrupt() throws IOException, InterruptedException {
     run("bash -c 'kill -INT " + process.pid() + "'");

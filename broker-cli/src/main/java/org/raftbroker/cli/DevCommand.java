@@ -1,0 +1,234 @@
+package org.raftbroker.cli;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParentCommand;
+import picocli.CommandLine.ScopeType;
+
+/** Runs a cluster on this machine. */
+@Command(
+    name = "dev",
+    description = {
+      "Runs a cluster of three nodes on this machine, for development.",
+      "Node N uses these ports of 127.0.0.1: gRPC 909N, Raft 919N, gossip 929N, HTTP 939N. Its"
+          + " configuration, log and data are in DIR/nN. For a single node, see 'broker-server"
+          + " --dev'."
+    })
+final class DevCommand {
+  /** The launcher of brokerctl sets it to the launcher of the server. */
+  private static final String LAUNCHER_PROPERTY = "raftbroker.server";
+
+  private static final String ALL_ACTIONS = "publish,subscribe,fetch,reserve,broadcast,administer";
+
+  @ParentCommand Brokerctl parent;
+
+  @Option(
+      names = "--dir",
+      scope = ScopeType.INHERIT,
+      paramLabel = "DIR",
+      defaultValue = "data",
+      description = "The directory of the cluster. Default: ./data.")
+  Path directory;
+
+  @Command(
+      description = {
+        "Starts the nodes that do not run, in the background, and waits until all are ready.",
+        "Variables such as BROKER_RAFT_ELECTIONTIMEOUT override a setting for these nodes."
+      })
+  void up(
+      @Option(
+              names = "--secure",
+              description =
+                  "Create the cluster with TLS on every port, and with a key in DIR/admin.token"
+                      + " that may do everything.")
+          boolean secure,
+      @Option(
+              names = "--settings",
+              paramLabel = "FILE",
+              description = "Create the cluster with these further sections of YAML.")
+          @Nullable Path settings,
+      @Option(names = "--recover-from-archive", description = "As for broker-server.")
+          boolean recover)
+      throws InterruptedException {
+    try {
+      Path launcher = launcher();
+      LocalCluster cluster = new LocalCluster(directory);
+      configure(cluster, secure, settings == null ? "" : Files.readString(settings));
+      List<LocalNode> started =
+          cluster.start(launcher, recover ? List.of("--recover-from-archive") : List.of());
+      parent.terminal.note(
+          started.isEmpty()
+              ? "the cluster runs already"
+              : started.stream()
+                  .map(LocalNode::id)
+                  .collect(Collectors.joining(", ", "started ", "")));
+      if (cluster.isSecured() && !Files.exists(cluster.adminToken())) {
+        createAdminKey(cluster);
+      }
+      var unused = printNodes(cluster);
+      String login =
+          " --tls-ca %s --token-file %s"
+              .formatted(directory.resolve("certs/ca.crt"), directory.resolve("admin.token"));
+      parent.terminal.note(
+          "try: brokerctl%s publish orders hello".formatted(cluster.isSecured() ? login : ""));
+    } catch (IOException e) {
+      throw failure(e);
+    }
+  }
+
+  private static Path launcher() {
+    String launcher = System.getProperty(LAUNCHER_PROPERTY, "");
+    if (launcher.isEmpty() || !Files.isExecutable(Path.of(launcher))) {
+      throw LocalCluster.failure(
+          "no broker-server beside brokerctl; use bin/brokerctl of a release");
+    }
+    return Path.of(launcher);
+  }
+
+  private void configure(LocalCluster cluster, boolean secure, String sections) throws IOException {
+    if (secure && cluster.exists() && !cluster.isSecured()) {
+      throw Failure.usage(
+          directory + " has a cluster without security; delete it with 'dev down --delete'");
+    }
+    for (LocalNode node : cluster.nodes()) {
+      if (Files.exists(node.config()) && !Files.readString(node.config()).contains(sections)) {
+        throw Failure.usage(
+            "--settings only apply to a new cluster; edit %s, or use 'dev down --delete'"
+                .formatted(node.config()));
+      }
+    }
+    if (secure || cluster.isSecured()) { // renews the certificates of an existing cluster
+      List<String> certs = new ArrayList<>(List.of("certs", cluster.certificates().toString()));
+      certs.add("--cluster=" + LocalNode.CLUSTER_NAME);
+      cluster.nodes().forEach(node -> certs.add("--node=" + node.id()));
+      var unused = run(certs);
+    }
+    cluster.configure(sections);
+  }
+
+  private void createAdminKey(LocalCluster cluster) throws IOException {
+    LocalNode node = cluster.nodes().get(0);
+    // A new name each time, because the secret of an earlier key cannot be read again.
+    String name = "admin-" + System.currentTimeMillis() / 1_000;
+    String key = runAt(cluster, node, "keys", "create", name);
+    var unused = runAt(cluster, node, "permissions", "grant", "key:" + name, ALL_ACTIONS, ">");
+    var ownerOnly =
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+    Files.writeString(Files.createFile(cluster.adminToken(), ownerOnly), key);
+  }
+
+  @Command(
+      description = {
+        "Shows the process and the addresses of each node, and the leader of each shard.",
+        "Ends with 0 if all nodes run, with 1 if some run, and with 3 if none runs."
+      })
+  int status() {
+    try {
+      LocalCluster cluster = new LocalCluster(directory);
+      List<LocalNode> running = printNodes(cluster);
+      Optional<LocalNode> ready = running.stream().filter(LocalNode::isReady).findFirst();
+      if (ready.isPresent() && !parent.json()) {
+        parent.terminal.out().print("\n" + runAt(cluster, ready.get(), "cluster"));
+      }
+      if (running.isEmpty()) {
+        return ExitCode.UNAVAILABLE;
+      }
+      return running.equals(cluster.nodes()) ? ExitCode.OK : ExitCode.REFUSED;
+    } catch (IOException e) {
+      throw failure(e);
+    }
+  }
+
+  /** Prints all nodes, and returns those that run. */
+  private List<LocalNode> printNodes(LocalCluster cluster) throws IOException {
+    TextTable table = new TextTable("NODE,STATE,PID,GRPC,CONSOLE,LOG");
+    List<LocalNode> running = new ArrayList<>();
+    for (LocalNode node : cluster.nodes()) {
+      Optional<Long> pid = node.process().map(ProcessHandle::pid);
+      pid.ifPresent(any -> running.add(node));
+      String state = pid.isEmpty() ? "stopped" : node.isReady() ? "ready" : "not ready";
+      String console = (cluster.isSecured() ? "https://" : "http://") + node.http() + "/";
+      Path log = directory.resolve(node.cluster().relativize(node.log()));
+      table.row(node.id(), state, pid.map(String::valueOf).orElse("-"), node.grpc(), console, log);
+      if (parent.json()) {
+        parent.terminal.line(
+            Json.line(
+                Json.object(
+                    "id",
+                    node.id(),
+                    "state",
+                    state,
+                    "pid",
+                    pid.orElse(null),
+                    "grpc",
+                    node.grpc())));
+      }
+    }
+    if (!parent.json()) {
+      table.take().forEach(parent.terminal::line);
+    }
+    parent.terminal.flush();
+    return running;
+  }
+
+  @Command(description = "Stops the nodes. Their data stays.")
+  void down(@Option(names = "--delete", description = "Also delete the data.") boolean delete)
+      throws InterruptedException {
+    try {
+      LocalCluster cluster = new LocalCluster(directory);
+      cluster.stop(parent.terminal::note);
+      if (delete && (cluster.exists() || cluster.isSecured())) {
+        cluster.delete();
+        parent.terminal.note("deleted the cluster in " + directory);
+      }
+    } catch (IOException e) {
+      throw failure(e);
+    }
+  }
+
+  /** Runs another command at a node; in a secured cluster, with the certificate of that node. */
+  private String runAt(LocalCluster cluster, LocalNode node, String... command) {
+    List<String> arguments = new ArrayList<>(List.of(command));
+    arguments.add("--server=" + node.grpc());
+    if (cluster.isSecured()) {
+      Path own = cluster.certificatesOf(node);
+      arguments.add("--tls-ca=" + own.resolve("ca.crt"));
+      arguments.add("--tls-cert=" + own.resolve("tls.crt"));
+      arguments.add("--tls-key=" + own.resolve("tls.key"));
+    }
+    return run(arguments);
+  }
+
+  /** Runs another command of this program, and returns its output. */
+  private String run(List<String> arguments) {
+    ByteArrayOutputStream output = new ByteArrayOutputStream();
+    Terminal terminal =
+        new Terminal(
+            InputStream.nullInputStream(),
+            new StandardOutput(output),
+            parent.terminal.err(),
+            false);
+    if (Brokerctl.run(terminal, arguments.toArray(String[]::new)) != ExitCode.OK) {
+      throw LocalCluster.failure("'brokerctl " + arguments.get(0) + "' failed, as shown above");
+    }
+    return output.toString(StandardCharsets.UTF_8);
+  }
+
+  private Failure failure(IOException cause) {
+    return LocalCluster.failure(
+        "cannot use a file (%s); --dir %s must be a directory that you can write"
+            .formatted(cause, directory));
+  }
+}

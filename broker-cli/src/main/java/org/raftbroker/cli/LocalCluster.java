@@ -1,0 +1,188 @@
+package org.raftbroker.cli;
+
+import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** Three nodes on this machine, with all their files in one directory. One thread. */
+final class LocalCluster {
+  // Limits for a slow machine; others need a tenth of this time.
+  private static final Duration START_BOUND = Duration.ofMinutes(2);
+  private static final Duration STOP_BOUND = Duration.ofSeconds(45);
+
+  /** The ports of a killed node may stay in use for a moment. */
+  private static final Duration PORT_BOUND = Duration.ofSeconds(3);
+
+  private static final Duration POLL = Duration.ofMillis(100);
+
+  private final Path directory;
+  private final List<LocalNode> nodes;
+
+  LocalCluster(Path directory) throws IOException {
+    // Its processes are recognised by this path, so it must not depend on links.
+    this.directory = directory.toFile().getCanonicalFile().toPath();
+    this.nodes = LocalNode.allIn(this.directory);
+  }
+
+  List<LocalNode> nodes() {
+    return nodes;
+  }
+
+  Path certificates() {
+    return directory.resolve("certs");
+  }
+
+  Path certificatesOf(LocalNode node) {
+    return certificates().resolve("nodes").resolve(node.id());
+  }
+
+  Path adminToken() {
+    return directory.resolve("admin.token");
+  }
+
+  boolean exists() {
+    return nodes.stream().anyMatch(node -> Files.exists(node.config()));
+  }
+
+  boolean isSecured() {
+    return nodes.stream().allMatch(node -> Files.isDirectory(certificatesOf(node)));
+  }
+
+  /** Writes the configurations that are missing, each with these further sections in YAML. */
+  void configure(String sections) throws IOException {
+    for (LocalNode node : nodes) {
+      String security =
+          """
+          security:
+            certificates: %s
+            clientAuthorities: %s
+          """
+              .formatted(
+                  LocalNode.quoted(certificatesOf(node)),
+                  LocalNode.quoted(certificatesOf(node).resolve("clients.crt")));
+      node.configure(isSecured() ? security + sections : sections);
+    }
+  }
+
+  /**
+   * Starts the nodes that do not run, and waits until all are ready. Returns those that it has
+   * started; after a failure or an interrupt, it asks them to stop.
+   */
+  List<LocalNode> start(Path launcher, List<String> options)
+      throws IOException, InterruptedException {
+    List<LocalNode> missing = new ArrayList<>();
+    for (LocalNode node : nodes) {
+      if (node.process().isEmpty()) {
+        awaitPorts(node);
+        missing.add(node);
+      }
+    }
+    Map<LocalNode, Process> started = new LinkedHashMap<>();
+    try {
+      for (LocalNode node : missing) {
+        started.put(node, node.start(launcher, options));
+      }
+      awaitReady(started);
+      return missing;
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      started.values().forEach(Process::destroy);
+      throw e;
+    }
+  }
+
+  private static void awaitPorts(LocalNode node) throws InterruptedException {
+    long deadlineNanos = System.nanoTime() + PORT_BOUND.toNanos();
+    for (Optional<Integer> port = node.takenPort(); port.isPresent(); port = node.takenPort()) {
+      if (isOver(deadlineNanos)) {
+        throw failure(
+            "%s needs port %s, which is in use; stop the program that 'lsof -i :%2$s' shows"
+                .formatted(node.id(), port.get()));
+      }
+      Thread.sleep(POLL.toMillis());
+    }
+  }
+
+  private void awaitReady(Map<LocalNode, Process> started)
+      throws IOException, InterruptedException {
+    long deadlineNanos = System.nanoTime() + START_BOUND.toNanos();
+    for (LocalNode awaited : nodes) {
+      while (!awaited.isReady()) {
+        // Any of them, because the first start needs all nodes.
+        for (Map.Entry<LocalNode, Process> each : started.entrySet()) {
+          if (!each.getValue().isAlive()) {
+            throw failure(each.getKey(), "ended during its start");
+          }
+        }
+        if (isOver(deadlineNanos)) {
+          throw failure(awaited, "is not ready after " + START_BOUND.toSeconds() + " s");
+        }
+        Thread.sleep(POLL.toMillis());
+      }
+    }
+  }
+
+  /** Stops all nodes at once, and reports what happened to each that was running. */
+  void stop(Consumer<String> report) throws IOException, InterruptedException {
+    List<LocalNode> stopping = new ArrayList<>();
+    for (LocalNode node : nodes) {
+      if (node.process().filter(ProcessHandle::destroy).isPresent()) {
+        stopping.add(node);
+      }
+    }
+    long deadlineNanos = System.nanoTime() + STOP_BOUND.toNanos();
+    for (LocalNode node : stopping) {
+      boolean isKilled = false;
+      for (var process = node.process(); process.isPresent(); process = node.process()) {
+        isKilled |= isOver(deadlineNanos) && process.get().destroyForcibly();
+        Thread.sleep(POLL.toMillis());
+      }
+      report.accept(
+          isKilled
+              ? "killed %s, which did not stop in time; see %s".formatted(node.id(), node.log())
+              : "stopped " + node.id());
+    }
+    if (stopping.isEmpty()) {
+      report.accept("no node runs in " + directory);
+    }
+  }
+
+  /** Deletes the files of the cluster, and its directory unless that has others. */
+  void delete() throws IOException {
+    Stream<Path> secrets = isSecured() ? Stream.of(certificates(), adminToken()) : Stream.empty();
+    Stream<Path> data =
+        nodes.stream().filter(node -> Files.exists(node.config())).map(LocalNode::directory);
+    for (Path path : Stream.concat(data, secrets).filter(Files::exists).toList()) {
+      MoreFiles.deleteRecursively(path, RecursiveDeleteOption.ALLOW_INSECURE);
+    }
+    if (Files.isDirectory(directory)) {
+      try (Stream<Path> left = Files.list(directory)) {
+        if (left.findAny().isEmpty()) {
+          Files.delete(directory);
+        }
+      }
+    }
+  }
+
+  private static boolean isOver(long deadlineNanos) {
+    return System.nanoTime() - deadlineNanos > 0;
+  }
+
+  private static Failure failure(LocalNode node, String what) throws IOException {
+    return failure(
+        "%s %s; the end of %s:%s".formatted(node.id(), what, node.log(), node.endOfLog()));
+  }
+
+  static Failure failure(String message) {
+    return new Failure("DEV", "", message, ExitCode.REFUSED);
+  }
+}

@@ -1,0 +1,151 @@
+package org.raftbroker.server;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.config.Address;
+import org.raftbroker.server.membership.Member;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.TypeConversionException;
+
+/**
+ * The options of a single node for development, and the directory and the configuration that follow
+ * from them.
+ */
+final class DevNode {
+  private static final int DEFAULT_PORT = 9091;
+  private static final int MAX_PORT = 65_535;
+
+  @Option(
+      names = "--dev",
+      required = true,
+      description = "Run a single node for development, without a file and without security.")
+  boolean isChosen;
+
+  @Option(
+      names = "--data-dir",
+      paramLabel = "DIR",
+      description = "Keep the data here. Default: a directory that is deleted when the node stops.")
+  @Nullable Path keptDirectory;
+
+  @Option(
+      names = "--host",
+      paramLabel = "HOST",
+      defaultValue = "${env:RAFTBROKER_DEV_HOST:-127.0.0.1}",
+      description = "The address to listen on. Default: ${DEFAULT-VALUE}.")
+  String host = "";
+
+  @Option(
+      names = "--port",
+      paramLabel = "N",
+      converter = Port.class,
+      description = "The port for clients; 0 chooses a free one. Default: 9091.")
+  int grpcPort = DEFAULT_PORT;
+
+  @Option(
+      names = "--http-port",
+      paramLabel = "N",
+      converter = Port.class,
+      description = "The port for the console and metrics; 0 chooses a free one. Default: 9391.")
+  int httpPort = 9391;
+
+  private @Nullable Path temporaryDirectory;
+
+  /** Creates the directory, and returns the configuration file that it has written there. */
+  Path prepare() throws IOException {
+    Path directory = keptDirectory;
+    if (directory == null) {
+      directory = Files.createTempDirectory("raftbroker-dev");
+      temporaryDirectory = directory;
+    }
+    Files.createDirectories(directory);
+    return Files.writeString(directory.resolve("dev.yaml"), config(directory.toAbsolutePath()));
+  }
+
+  private String config(Path directory) throws IOException {
+    // All are open at once, so that their ports differ.
+    try (ServerSocket forGrpc = anyPort();
+        ServerSocket forHttp = anyPort();
+        ServerSocket forRaft = anyPort()) {
+      Address grpc = new Address(host, grpcPort == 0 ? forGrpc.getLocalPort() : grpcPort);
+      Address http = new Address(host, httpPort == 0 ? forHttp.getLocalPort() : httpPort);
+      return """
+          # broker-server --dev writes this file at each start.
+          cluster:
+            name: dev
+            members:
+              - {id: n1, grpc: '%s', raft: '127.0.0.1:%s', http: '%s'}
+          node: {id: n1, dataDir: '%s'}
+          listen: {grpc: '%s', http: '%s'}
+          security: {insecure: %s}
+          raft: {electionTimeout: 200ms}
+          """
+          .formatted(
+              reachable(grpc),
+              forRaft.getLocalPort(),
+              reachable(http),
+              directory.toString().replace("'", "''"),
+              grpc,
+              http,
+              !grpc.isLoopback());
+    }
+  }
+
+  private static ServerSocket anyPort() throws IOException {
+    return new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+  }
+
+  private static Address reachable(Address listen) {
+    return listen.isWildcard() ? new Address("127.0.0.1", listen.port()) : listen;
+  }
+
+  /** Returns what a new user needs to know. Test fixtures read the address in the first line. */
+  String welcome(Member self) {
+    String server =
+        self.grpc().equals(new Address("127.0.0.1", DEFAULT_PORT))
+            ? ""
+            : " --server " + self.grpc();
+    return """
+        RaftBroker is ready at %1$s
+        This is one node without security, for development only. Ctrl-C stops it%2$s.
+
+          brokerctl%3$s publish orders hello
+          brokerctl%3$s subscribe orders --from earliest
+          console: http://%4$s/
+        """
+        .formatted(
+            self.grpc(),
+            keptDirectory == null
+                ? " and deletes its messages; --data-dir keeps them"
+                : "; its messages stay in " + keptDirectory,
+            server,
+            self.http());
+  }
+
+  /** Deletes the data if it is temporary. The node must have stopped. */
+  void cleanUp() throws IOException {
+    if (temporaryDirectory != null) {
+      try (Stream<Path> tree = Files.walk(temporaryDirectory)) {
+        for (Path path : tree.sorted(Comparator.reverseOrder()).toList()) {
+          Files.delete(path);
+        }
+      }
+    }
+  }
+
+  static final class Port implements ITypeConverter<Integer> {
+    @Override
+    public Integer convert(String text) {
+      if (!text.matches("[0-9]{1,5}") || Integer.parseInt(text) > MAX_PORT) {
+        throw new TypeConversionException("'" + text + "' is not a port from 0 to " + MAX_PORT);
+      }
+      return Integer.parseInt(text);
+    }
+  }
+}

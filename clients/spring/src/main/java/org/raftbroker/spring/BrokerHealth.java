@@ -1,0 +1,53 @@
+package org.raftbroker.spring;
+
+import com.google.protobuf.Empty;
+import com.google.protobuf.Int32Value;
+import io.grpc.MethodDescriptor;
+import io.grpc.protobuf.ProtoUtils;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletionException;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.RetryPolicy;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.HealthIndicator;
+
+/** Up while the client reaches a node that is ready, and no listener has ended by itself. */
+final class BrokerHealth implements HealthIndicator {
+  /** gRPC's health check, which needs no permission. These types have its format on the wire. */
+  private static final MethodDescriptor<Empty, Int32Value> CHECK =
+      MethodDescriptor.newBuilder(
+              ProtoUtils.marshaller(Empty.getDefaultInstance()),
+              ProtoUtils.marshaller(Int32Value.getDefaultInstance()))
+          .setType(MethodDescriptor.MethodType.UNARY)
+          .setFullMethodName("grpc.health.v1.Health/Check")
+          .build();
+
+  private static final int SERVING = 1;
+
+  private final BrokerClient client;
+  private final Listeners listeners;
+
+  BrokerHealth(BrokerClient client, Listeners listeners) {
+    this.client = client.withRetryFor(Duration.ZERO).withAttemptTimeout(Duration.ofSeconds(1));
+    this.listeners = listeners;
+  }
+
+  @Override
+  public Health health() {
+    Map<String, String> failures = listeners.failures();
+    if (!failures.isEmpty()) {
+      return Health.down().withDetail("endedListeners", failures).build();
+    }
+    try {
+      return client.call(CHECK, Empty.getDefaultInstance(), RetryPolicy.ALWAYS).join().getValue()
+              == SERVING
+          ? Health.up().build()
+          : Health.down()
+              .withDetail("error", "the node is not ready; its /readyz says why")
+              .build();
+    } catch (CompletionException e) {
+      return Health.down().withDetail("error", String.valueOf(e.getCause())).build();
+    }
+  }
+}

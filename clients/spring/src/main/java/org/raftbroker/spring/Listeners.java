@@ -1,0 +1,145 @@
+package org.raftbroker.spring;
+
+import java.lang.System.Logger.Level;
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.client.MessageHandler;
+import org.raftbroker.client.Worker;
+import org.raftbroker.client.WorkerOptions;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
+import org.springframework.aop.scope.ScopedProxyUtils;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.core.MethodIntrospector;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.AnnotationUtils;
+
+/**
+ * Runs a worker for each {@link BrokerListener}. They start after all beans, and drain before any
+ * bean is destroyed.
+ */
+final class Listeners implements SmartLifecycle {
+  private static final System.Logger log = System.getLogger(Listeners.class.getName());
+
+  private final ConfigurableListableBeanFactory beans;
+  private final BrokerClient client;
+  private final Bodies bodies;
+  private final Duration drainTimeout;
+  private final Meters meters;
+  private final List<Worker> workers = new ArrayList<>();
+  private final Map<String, String> failureByGroup = new ConcurrentHashMap<>();
+  private volatile boolean isRunning;
+
+  Listeners(
+      ConfigurableListableBeanFactory beans,
+      BrokerClient client,
+      Bodies bodies,
+      Duration drainTimeout,
+      Meters meters) {
+    this.beans = beans;
+    this.client = client;
+    this.bodies = bodies;
+    this.drainTimeout = drainTimeout;
+    this.meters = meters;
+  }
+
+  @Override
+  public synchronized void start() {
+    failureByGroup.clear();
+    isRunning = true;
+    try {
+      for (String name : beans.getBeanNamesForType(Object.class)) {
+        Class<?> type = AutoProxyUtils.determineTargetClass(beans, name);
+        if (type != null
+            && !ScopedProxyUtils.isScopedTarget(name)
+            && AnnotationUtils.isCandidateClass(type, BrokerListener.class)) {
+          listenersOf(type).forEach((method, listener) -> start(name, method, listener));
+        }
+      }
+    } catch (RuntimeException e) {
+      stop();
+      throw e;
+    }
+  }
+
+  private static Map<Method, BrokerListener> listenersOf(Class<?> type) {
+    try {
+      MethodIntrospector.MetadataLookup<BrokerListener> annotation =
+          method -> AnnotatedElementUtils.findMergedAnnotation(method, BrokerListener.class);
+      return MethodIntrospector.selectMethods(type, annotation);
+    } catch (IllegalStateException e) {
+      // A bean of a library may have methods for classes that are not on the class path.
+      log.log(Level.DEBUG, "cannot search " + type + " for listeners", e);
+      return Map.of();
+    }
+  }
+
+  private void start(String bean, Method method, BrokerListener listener) {
+    String group = resolve(listener.group());
+    MessageHandler handler =
+        meters.timed(group, new ListenerMethod(beans.getBean(bean), method, bodies));
+    WorkerOptions options =
+        WorkerOptions.of(group)
+            .withConcurrency(Integer.parseInt(resolve(listener.concurrency())))
+            .withDrainTimeout(drainTimeout)
+            .withoutShutdownHook();
+    List<String> subjects = Stream.of(listener.subjects()).map(this::resolve).toList();
+    if (!subjects.isEmpty()) {
+      client
+          .groups()
+          .create(group, GroupSettings.newBuilder().addAllSubjects(subjects).build())
+          .join();
+    }
+    try {
+      Worker worker = client.consume(options, handler);
+      workers.add(worker);
+      Thread watcher = new Thread(() -> watch(group, worker), "raftbroker-listener-" + group);
+      watcher.setDaemon(false); // keeps an application without a web server alive
+      watcher.start();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException("interrupted while " + method + " started", e);
+    }
+  }
+
+  private String resolve(String value) {
+    return String.valueOf(beans.resolveEmbeddedValue(value));
+  }
+
+  private void watch(String group, Worker worker) {
+    try {
+      worker.await();
+    } catch (BrokerClientException e) {
+      failureByGroup.put(group, String.valueOf(e.getMessage()));
+      log.log(Level.ERROR, "the listener of " + group + " has ended: " + e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Returns why listeners have ended by themselves, by their group. */
+  Map<String, String> failures() {
+    return Map.copyOf(failureByGroup);
+  }
+
+  @Override
+  public synchronized void stop() {
+    workers.forEach(Worker::drain);
+    workers.forEach(Worker::close);
+    workers.clear();
+    isRunning = false;
+  }
+
+  @Override
+  public boolean isRunning() {
+    return isRunning;
+  }
+}

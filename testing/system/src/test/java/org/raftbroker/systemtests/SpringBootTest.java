@@ -1,0 +1,111 @@
+package org.raftbroker.systemtests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.admin.DeadLetter;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+
+/** The starter for Spring Boot and the extension for JUnit, in an empty project. */
+@Tag("system")
+@Tag("slow")
+@SharedCluster.Usual
+class SpringBootTest {
+  private static final Duration BOUND = Duration.ofMinutes(2);
+
+  @BeforeEach
+  void build() throws InterruptedException {
+    ClientProgram.build("spring");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "4.0.11, spring-boot-starter",
+    "4.1.1, spring-boot-starter-actuator",
+    "4.2.1, spring-boot-starter-actuator"
+  })
+  void theProjectInItsReadmePassesItsTest(String version, String starter) throws Exception {
+    Path project = ClientProgram.directory("spring");
+    String pom =
+        Files.readString(project.resolve("pom.xml"))
+            .replaceFirst("<version>4.*</version>", "<version>" + version + "</version>")
+            .replace("spring-boot-starter-actuator", starter);
+    Path changed = Files.writeString(project.resolve("pom-" + version + ".xml"), pom);
+
+    String printed =
+        Shell.run(
+            "env RAFTBROKER_HOME=\"$PWD\" mvn -B -ntp -DargLine=-XX:TieredStopAtLevel=1 test -f "
+                + changed);
+
+    assertThat(printed).contains("(v" + version + ")", "Tests run: 1, Failures: 0, Errors: 0");
+  }
+
+  @Test
+  void sigtermFinishesARunningListener(LocalCluster cluster) throws InterruptedException {
+    try (BrokerClient admin = BrokerClient.connect(address(cluster));
+        ClientProgram application = start(cluster, "spring-stop")) {
+      cluster.client(1).publish("spring-stop.1", "{\"millis\": 3000}");
+      await().atMost(BOUND).until(() -> !application.printed("started").isEmpty());
+
+      application.terminate();
+
+      application.awaitEnd(BOUND);
+      assertThat(application.printed("finished")).containsExactly("spring-stop.1");
+      assertThat(admin.groups().describe("spring-stop").join().getSettled()).isEqualTo(1);
+      admin.groups().delete("spring-stop").join();
+    }
+  }
+
+  @Test
+  void aBodyThatDoesNotFitIsADeadLetterAndHealthShowsAnEndedListener(LocalCluster cluster) {
+    try (BrokerClient admin = BrokerClient.connect(address(cluster));
+        ClientProgram application = start(cluster, "spring-health")) {
+      cluster.client(1).publish("spring-health.1", "no JSON");
+      cluster.client(1).publish("spring-health.1", "{\"millis\": 0}");
+
+      awaitState(application, "UP 1");
+      assertThat(admin.groups().deadLetters("spring-health"))
+          .extracting(DeadLetter::getId, DeadLetter::getAttempts)
+          .containsExactly(tuple(1L, 1));
+
+      admin.groups().delete("spring-health").join();
+
+      awaitState(application, "DOWN 1");
+    }
+  }
+
+  private static ClientProgram start(LocalCluster cluster, String group) {
+    ClientProgram application =
+        ClientProgram.start(
+            "spring", "--raftbroker.addresses=" + address(cluster), "--group=" + group);
+    awaitState(application, "UP 0");
+    return application;
+  }
+
+  private static void awaitState(ClientProgram application, String state) {
+    await()
+        .atMost(BOUND)
+        .pollInterval(Duration.ofMillis(500))
+        .failFast(
+            () -> assertThat(application.isRunning()).as("%s", application.printed()).isTrue())
+        .untilAsserted(
+            () -> {
+              application.input("state");
+              assertThat(application.printed("state")).contains(state);
+            });
+  }
+
+  private static String address(LocalCluster cluster) {
+    return "127.0.0.1:" + cluster.node(1).place().grpcPort();
+  }
+}
