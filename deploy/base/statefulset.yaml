@@ -174,7 +174,7 @@ spec:
               csi.cert-manager.io/issuer-name: broker-nodes
               csi.cert-manager.io/common-name: ${POD_NAME}
               csi.cert-manager.io/uri-sans: raftbroker://raftbroker/nodes/${POD_NAME}
-              csi.cert-manager.io/dns-names: ${POD_NAME}.broker-peers,broker,broker.${POD_NAMESPACE},broker.${POD_NAMESPACE}.svc,localhost
+              csi.cert-manager.io/dns-names: ${POD_NAME}.broker-peers,broker,broker.${POD_NAMESPACE},broker.${POD_NAMESPACE}.svc,broker.${POD_NAMESPACE}.svc.cluster.local,localhost
               csi.cert-manager.io/ip-sans: 127.0.0.1
               csi.cert-manager.io/key-usages: digital signature,server auth,client auth
               csi.cert-manager.io/key-encoding: PKCS8

@@ -78,7 +78,7 @@ spec:
             volumeAttributes:
               csi.cert-manager.io/issuer-name: broker-nodes
               csi.cert-manager.io/common-name: ${POD_NAME}
-              csi.cert-manager.io/dns-names: broker,broker.${POD_NAMESPACE},broker.${POD_NAMESPACE}.svc,localhost
+              csi.cert-manager.io/dns-names: broker,broker.${POD_NAMESPACE},broker.${POD_NAMESPACE}.svc,broker.${POD_NAMESPACE}.svc.cluster.local,localhost
               csi.cert-manager.io/ip-sans: 127.0.0.1
               csi.cert-manager.io/key-usages: digital signature,server auth
               csi.cert-manager.io/key-encoding: PKCS8

@@ -62,6 +62,8 @@
   <!-- Warns, with a stack trace, of every stream that a client gives up before it has read everything. -->
   <logger name="io.grpc.netty.NettyServerHandler" level="ERROR"/>
 
+  <!-- Warns twice a second, with a stack trace, while a restarting node has no address. Membership says who is down. -->
+  <logger name="io.grpc.internal.ManagedChannelImpl" level="ERROR"/>
   <!-- Warns if the machine has only a loopback interface, which does no harm. -->
   <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
 
