@@ -3,8 +3,10 @@ package org.raftbroker.cli;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -79,6 +81,14 @@ final class LocalCluster {
    * started; after a failure or an interrupt, it asks them to stop.
    */
   List<LocalNode> start(Path launcher, List<String> options)
+      throws IOException, InterruptedException {
+    try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
+      var unused = config.lock(); // two commands at once would start each node twice
+      return startMissing(launcher, options);
+    }
+  }
+
+  private List<LocalNode> startMissing(Path launcher, List<String> options)
       throws IOException, InterruptedException {
     List<LocalNode> missing = new ArrayList<>();
     for (LocalNode node : nodes) {
