@@ -31,7 +31,7 @@
     <module>clients/junit</module>
     <module>clients/spring</module>
     <module>broker-cli</module>
-    <module>distribution</module>
+    <module>deploy/distribution</module>
     <module>testing/system</module>
   </modules>
 

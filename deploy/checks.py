@@ -590,7 +590,7 @@ def example(kubectl):
     [shown] = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "kubernetes.md").read_text(), re.DOTALL)
     with tempfile.TemporaryDirectory() as directory:
         deploy = Path(directory) / "deploy"
-        shutil.copytree(ROOT / "deploy", deploy)
+        shutil.copytree(ROOT / "deploy", deploy, ignore=shutil.ignore_patterns("target"))
         overlay = deploy / "overlays" / "mine"
         overlay.mkdir()
         (overlay / "kustomization.yaml").write_text(shown)
@@ -601,7 +601,7 @@ def with_global_limits(kubectl):
     """Renders an overlay with all components for Envoy."""
     with tempfile.TemporaryDirectory() as directory:
         deploy = Path(directory) / "deploy"
-        shutil.copytree(ROOT / "deploy", deploy)
+        shutil.copytree(ROOT / "deploy", deploy, ignore=shutil.ignore_patterns("target"))
         overlay = deploy / "overlays" / "mine"
         overlay.mkdir()
         (overlay / "kustomization.yaml").write_text(

@@ -17,7 +17,7 @@ COPY broker-engine/ broker-engine/
 COPY broker-server/ broker-server/
 COPY clients/java/ clients/java/
 COPY broker-cli/ broker-cli/
-COPY distribution/ distribution/
+COPY deploy/distribution/ deploy/distribution/
 COPY bin/ bin/
 COPY docker/assemble docker/
 COPY LICENSE ./
@@ -30,7 +30,7 @@ COPY testing/simulation/pom.xml testing/simulation/
 COPY testing/system/pom.xml testing/system/
 # Only a build: ./test runs the tests.
 RUN --mount=type=cache,target=/maven \
-    mvn -B -ntp -Dmaven.repo.local=/maven -Dmaven.test.skip=true -pl distribution -am package
+    mvn -B -ntp -Dmaven.repo.local=/maven -Dmaven.test.skip=true -pl deploy/distribution -am package
 RUN docker/assemble /image
 # docker/compose.yaml uses openssl in this stage to create a certificate. The final image does not need it.
 RUN openssl version

@@ -26,7 +26,9 @@ class DistributionTest {
   void unpack() throws Exception {
     home = Files.createDirectory(directory.resolve("with blank"));
     Shell.run(
-        "tar -xf distribution/target/raftbroker-*.tar.gz --strip-components 1 -C '" + home + "'");
+        "tar -xf deploy/distribution/target/raftbroker-*.tar.gz --strip-components 1 -C '"
+            + home
+            + "'");
   }
 
   @Test

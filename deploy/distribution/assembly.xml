@@ -16,7 +16,7 @@
       <fileMode>0644</fileMode>
     </fileSet>
     <fileSet>
-      <directory>..</directory>
+      <directory>../..</directory>
       <outputDirectory>.</outputDirectory>
       <includes>
         <include>LICENSE</include>
@@ -24,7 +24,7 @@
       <fileMode>0644</fileMode>
     </fileSet>
     <fileSet>
-      <directory>../bin</directory>
+      <directory>../../bin</directory>
       <outputDirectory>bin</outputDirectory>
       <excludes>
         <exclude>release</exclude>
@@ -32,22 +32,22 @@
       <fileMode>0755</fileMode>
     </fileSet>
     <fileSet>
-      <directory>../broker-server/target/lib</directory>
+      <directory>../../broker-server/target/lib</directory>
       <outputDirectory>lib/broker-server</outputDirectory>
       <fileMode>0644</fileMode>
     </fileSet>
     <fileSet>
-      <directory>../broker-cli/target/lib</directory>
+      <directory>../../broker-cli/target/lib</directory>
       <outputDirectory>lib/brokerctl</outputDirectory>
       <fileMode>0644</fileMode>
     </fileSet>
     <fileSet>
-      <directory>../proto/src/main/proto</directory>
+      <directory>../../proto/src/main/proto</directory>
       <outputDirectory>proto</outputDirectory>
       <fileMode>0644</fileMode>
     </fileSet>
     <fileSet>
-      <directory>../proto/target</directory>
+      <directory>../../proto/target</directory>
       <outputDirectory>proto</outputDirectory>
       <includes>
         <include>raftbroker.protoset</include>

@@ -6,6 +6,7 @@
     <groupId>org.raftbroker</groupId>
     <artifactId>raftbroker</artifactId>
     <version>0.1.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>distribution</artifactId>
