@@ -34,5 +34,5 @@ def raftbroker_address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str
             if node.poll() is not None or time.monotonic() > deadline:
                 reason = f"cannot start {program}; RAFTBROKER_HOME must name an unpacked release:\n{log.read_text()}"
                 pytest.fail(reason, pytrace=False)
-            time.sleep(0.05)
+            time.sleep(0.05)  # the log is a file, so that a full pipe cannot block the node
         yield rest.partition("\n")[0]

@@ -118,7 +118,7 @@ final class LocalCluster {
             "%s needs port %s, which is in use; stop the program that 'lsof -i :%2$s' shows"
                 .formatted(node.id(), port.get()));
       }
-      Thread.sleep(POLL.toMillis());
+      Thread.sleep(POLL.toMillis()); // a port can only be polled
     }
   }
 
@@ -136,7 +136,7 @@ final class LocalCluster {
         if (isOver(deadlineNanos)) {
           throw failure(awaited, "is not ready after " + START_BOUND.toSeconds() + " s");
         }
-        Thread.sleep(POLL.toMillis());
+        Thread.sleep(POLL.toMillis()); // /readyz can only be polled
       }
     }
   }
@@ -154,7 +154,7 @@ final class LocalCluster {
       boolean isKilled = false;
       for (var process = node.process(); process.isPresent(); process = node.process()) {
         isKilled |= isOver(deadlineNanos) && process.get().destroyForcibly();
-        Thread.sleep(POLL.toMillis());
+        Thread.sleep(POLL.toMillis()); // onExit would not notice a zombie
       }
       report.accept(
           isKilled

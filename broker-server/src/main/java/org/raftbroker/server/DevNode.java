@@ -1,12 +1,12 @@
 package org.raftbroker.server;
 
+import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.membership.Member;
@@ -131,11 +131,7 @@ final class DevNode {
   /** Deletes the data if it is temporary. The node must have stopped. */
   void cleanUp() throws IOException {
     if (temporaryDirectory != null) {
-      try (Stream<Path> tree = Files.walk(temporaryDirectory)) {
-        for (Path path : tree.sorted(Comparator.reverseOrder()).toList()) {
-          Files.delete(path);
-        }
-      }
+      MoreFiles.deleteRecursively(temporaryDirectory, RecursiveDeleteOption.ALLOW_INSECURE);
     }
   }
 

@@ -3,7 +3,6 @@ package org.raftbroker.server;
 import static java.util.Objects.requireNonNull;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -139,7 +138,7 @@ public final class Main implements Callable<Integer> {
     started.complete(start(config));
     if (dev != null) {
       while (!started.join().isReady()) {
-        Thread.sleep(READY_POLL.toMillis());
+        Thread.sleep(READY_POLL.toMillis()); // readiness is computed, not announced
       }
       System.out.println(dev.welcome(config.self()));
     }
@@ -173,7 +172,7 @@ public final class Main implements Callable<Integer> {
         dev.cleanUp();
       }
       return code;
-    } catch (IOException | UncheckedIOException e) {
+    } catch (IOException e) {
       log.atError().log("cannot delete the temporary data: {}", e.toString());
       return EXIT_FAILED;
     }
