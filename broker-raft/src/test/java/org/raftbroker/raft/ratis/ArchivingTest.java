@@ -233,10 +233,7 @@ final class ArchivingTest {
       publish(node, orders, 61, 200);
       await().atMost(ThreeReplicas.PATIENCE).until(() -> crashAt.get() == null);
       // Another leader resumes where the step stopped.
-      String leader = cluster.awaitLeader(0);
-      String next = "n" + (1 + Integer.parseInt(leader.substring(1)) % 3);
-      cluster.node(leader).shard(0).transferLeadership(next).exceptionally(why -> "").join();
-      cluster.awaitLeader(0);
+      changeLeader(cluster);
       publish(node, orders, 201, 220);
 
       awaitAllArchived(cluster);
@@ -297,14 +294,9 @@ final class ArchivingTest {
 
       await()
           .atMost(ThreeReplicas.PATIENCE)
-          .ignoreExceptions() // the leader may change
           .until(
               () -> {
-                for (ThreeReplicas.Node each : cluster.running()) {
-                  if (each.shard(0).leads()) {
-                    each.shard(0).propose(new ApplyRetention(List.of(orders))).join();
-                  }
-                }
+                cluster.propose(0, new ApplyRetention(List.of(orders)));
                 return node.shard(0).describe(orders).join() == null;
               });
 
@@ -330,15 +322,16 @@ final class ArchivingTest {
       publish(node, orders, 1, 50);
       awaitAllArchived(cluster);
 
-      var leader = cluster.node(cluster.awaitLeader(0)).shard(0);
-      leader.propose(new ReplaceGroup(group.name(), Group.NO_REVISION, group)).join();
+      cluster.propose(0, new ReplaceGroup(group.name(), Group.NO_REVISION, group));
       LongConsumer settle =
           id -> {
             var ack = List.of(Step.ack(orders, id, 1));
-            leader.propose(new AdvanceGroup(group.name(), group.epoch(), ack)).join();
-            leader.propose(new ApplyRetention(List.of(orders))).join();
+            cluster.propose(0, new AdvanceGroup(group.name(), group.epoch(), ack));
+            cluster.propose(0, new ApplyRetention(List.of(orders)));
           };
-      LongStream.rangeClosed(1, 30).forEach(settle);
+      LongStream.rangeClosed(1, 15).forEach(settle);
+      changeLeader(cluster);
+      LongStream.rangeClosed(16, 30).forEach(settle);
 
       assertThat(reasonOfFetch(node, 30)).isEqualTo(Reason.MESSAGE_REMOVED);
       assertThat(node.body(orders, 31)).isEqualTo("m31");
@@ -422,10 +415,7 @@ final class ArchivingTest {
     try (ThreeReplicas cluster = start("first", false)) {
       for (int round = 0; round < 8; round++) {
         publish(cluster.node("n3"), orders, 1 + 50L * round, 50 + 50L * round);
-        String leader = cluster.awaitLeader(0);
-        String next = "n" + (1 + Integer.parseInt(leader.substring(1)) % 3);
-        cluster.node(leader).shard(0).transferLeadership(next).exceptionally(why -> "").join();
-        cluster.awaitLeader(0);
+        changeLeader(cluster);
       }
 
       awaitAllArchived(cluster);
@@ -547,6 +537,14 @@ final class ArchivingTest {
       archiver.start();
       archivers.add(archiver);
     }
+  }
+
+  /** Asks the leader to hand over to the next node, and waits until any node leads. */
+  private static void changeLeader(ThreeReplicas cluster) {
+    String leader = cluster.awaitLeader(0);
+    String next = "n" + (1 + Integer.parseInt(leader.substring(1)) % 3);
+    cluster.node(leader).shard(0).transferLeadership(next).exceptionally(why -> "").join();
+    cluster.awaitLeader(0);
   }
 
   private void stopArchivers() {

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -36,6 +37,7 @@ import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.SharedArchive;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.health.DiskConfig;
@@ -159,6 +161,18 @@ final class ThreeReplicas implements AutoCloseable {
                     .findFirst()
                     .orElse(""),
             id -> !id.isEmpty());
+  }
+
+  /**
+   * Commits a command that only a leader may propose. If the leader changes meanwhile, the next one
+   * proposes it again, as in a node.
+   */
+  void propose(int shard, Command command) {
+    await()
+        .atMost(PATIENCE)
+        .pollDelay(Duration.ZERO)
+        .ignoreExceptionsInstanceOf(CompletionException.class)
+        .untilAsserted(() -> node(awaitLeader(shard)).shard(shard).propose(command).join());
   }
 
   /** Waits until every running node has applied a subject up to {@code head}. */
