@@ -9,6 +9,7 @@ import java.util.List;
 import org.bouncycastle.asn1.x509.GeneralName;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.util.IPAddress;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -22,6 +23,8 @@ import picocli.CommandLine.ParentCommand;
       "Run it again with the same directory to add or renew some. Nodes use new files within a second."
     })
 final class CertsCommand implements Runnable {
+  private static final String ALL_NODES = "nodes/*";
+
   @ParentCommand Brokerctl parent;
 
   @Parameters(paramLabel = "DIR", description = "Where to write. Keep DIR/authorities secret.")
@@ -40,6 +43,13 @@ final class CertsCommand implements Runnable {
       description =
           "A node, and the names or addresses at which clients reach it besides localhost.")
   List<String> nodes = new ArrayList<>();
+
+  @Option(
+      names = "--all-nodes",
+      paramLabel = "HOST[,HOST...]",
+      description =
+          "One certificate that all nodes share, in DIR/all-nodes, as on Kubernetes. A host may begin with '*.'.")
+  @Nullable String hostsOfAllNodes;
 
   @Option(
       names = "--client",
@@ -62,13 +72,16 @@ final class CertsCommand implements Runnable {
 
   @Override
   public void run() {
-    String server = "[A-Za-z0-9-]{1,64}(=[A-Za-z0-9*.:-]+(,[A-Za-z0-9*.:-]+)*)?";
+    String hosts = "[A-Za-z0-9*.:-]+(,[A-Za-z0-9*.:-]+)*";
+    String server = "[A-Za-z0-9-]{1,64}(=" + hosts + ")?";
     require("--cluster", List.of(cluster), "[a-z0-9-]{1,64}", "orders");
     require("--node", nodes, server, "n1=n1.example.org,10.0.0.1");
     require("--proxy", proxies, server, "envoy=broker.example.org");
     require("--client", clients, "[A-Za-z0-9-]{1,64}", "billing");
-    if (nodes.isEmpty() && clients.isEmpty() && proxies.isEmpty()) {
-      throw Failure.usage("give at least one --node, --client or --proxy");
+    if (hostsOfAllNodes != null) {
+      require("--all-nodes", List.of(hostsOfAllNodes), hosts, "*.broker-peers,broker");
+    } else if (nodes.isEmpty() && clients.isEmpty() && proxies.isEmpty()) {
+      throw Failure.usage("give at least one --node, --all-nodes, --client or --proxy");
     }
     if (valid.isZero() || valid.toDays() > 3650) {
       throw Failure.usage("--valid must be from 1s to 3650d");
@@ -99,6 +112,9 @@ final class CertsCommand implements Runnable {
     for (String node : nodes) {
       writeServer("nodes/" + node, ofNodes, ofClients);
     }
+    if (hostsOfAllNodes != null) {
+      writeServer(ALL_NODES + "=" + hostsOfAllNodes, ofNodes, ofClients);
+    }
     for (String proxy : proxies) {
       writeServer("proxies/" + proxy, ofNodes, ofClients);
     }
@@ -126,7 +142,7 @@ final class CertsCommand implements Runnable {
           new GeneralName(
               IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host));
     }
-    Path own = directory.resolve(parts.get(0));
+    Path own = directory.resolve(parts.get(0).equals(ALL_NODES) ? "all-nodes" : parts.get(0));
     ofNodes.copyTo(own.resolve("ca.crt"));
     ofClients.copyTo(own.resolve("clients.crt"));
     ofNodes.issue(own, names, valid, KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth);

@@ -24,7 +24,7 @@ final class ClusterReport {
         "cluster %s: %s, %s, %s"
             .formatted(
                 view.cluster(),
-                Quantity.count(view.members().size(), "member"),
+                Quantity.count(view.members().stream().filter(m -> !m.left()).count(), "member"),
                 Quantity.count(view.shards().size(), "shard"),
                 problems.isEmpty() ? "no problems" : Quantity.count(problems.size(), "problem")));
     String rebalance = view.rebalance();

@@ -63,6 +63,7 @@ class ClusterCommandTest {
     Ctl run = ctl("cluster");
 
     assertThat(run.lines()).anyMatch(line -> line.matches("n3 .* left +- .*"));
+    assertThat(run.lines().get(0)).startsWith("cluster local: 2 members,");
     assertThat(run.out()).doesNotContain("n3 is down").doesNotContain("disagree");
   }
 

@@ -14,8 +14,12 @@ public record PeerIdentity(Kind kind, String name, Instant expires) {
     CLIENT
   }
 
+  /** The name in a certificate that all nodes of a cluster share. No node can have it as its id. */
+  private static final String ALL_NODES = "*";
+
+  /** Returns whether the certificate's owner may act as the node with this id. */
   public boolean isNode(String id) {
-    return kind == Kind.NODE && name.equals(id);
+    return kind == Kind.NODE && (name.equals(id) || name.equals(ALL_NODES));
   }
 
   @Override

@@ -73,6 +73,22 @@ final class NodeCertificatesTest {
         .hasMessageContaining("not of node n2");
   }
 
+  @Test
+  void aCertificateOfAllNodesServesEachOfThemAndNobodyElse() throws Exception {
+    X509Bundle shared = node("*").buildIssuedBy(authority);
+    X509Bundle ofAllProxies =
+        new CertificateBuilder()
+            .subject("CN=proxies")
+            .addSanUriName("raftbroker://test/proxies/*")
+            .buildIssuedBy(authority);
+
+    var check = (CertificateCheck) start(shared).only("n2");
+
+    check.checkServerTrusted(shared.getCertificatePath(), "EC");
+    assertThatThrownBy(() -> check.checkServerTrusted(ofAllProxies.getCertificatePath(), "EC"))
+        .hasMessageContaining("not of node n2");
+  }
+
   private static CertificateBuilder node(String id) throws URISyntaxException {
     return new CertificateBuilder()
         .subject("CN=" + id)
