@@ -11,7 +11,6 @@ import sys
 import tempfile
 from pathlib import Path
 
-import jsonschema
 import kubernetes_validate
 import yaml
 
@@ -19,7 +18,7 @@ import yaml
 kubernetes_validate.utils.schema_contents = functools.cache(kubernetes_validate.utils.schema_contents)
 
 ROOT = Path(__file__).resolve().parent.parent
-OVERLAYS = ROOT / "deploy" / "overlays"
+MANUAL = (ROOT / "docs" / "kubernetes.md").read_text()
 
 # The compiled broker.proto, which Envoy reads; the build creates it.
 CONTRACT = ROOT / "proto" / "target" / "raftbroker.protoset"
@@ -36,58 +35,9 @@ LAST_SECONDS = 10
 # Calls that a node allows on a connection in addition to the streams (LimitsConfig).
 CALLS_BESIDE_STREAMS = 4000
 
-# No package contains the operator's own schema. This one accepts only the fields that deploy/ uses.
-LABELS = {"type": "object", "additionalProperties": {"type": "string"}}
-POD_MONITOR = {
-    "type": "object",
-    "additionalProperties": False,
-    "required": ["apiVersion", "kind", "metadata", "spec"],
-    "properties": {
-        "apiVersion": {"const": "monitoring.coreos.com/v1"},
-        "kind": {"const": "PodMonitor"},
-        "metadata": {
-            "type": "object",
-            "additionalProperties": False,
-            "required": ["name", "namespace"],
-            "properties": {"name": {"type": "string"}, "namespace": {"type": "string"}, "labels": LABELS},
-        },
-        "spec": {
-            "type": "object",
-            "additionalProperties": False,
-            "required": ["selector", "podMetricsEndpoints"],
-            "properties": {
-                "jobLabel": {"type": "string"},
-                "selector": {
-                    "type": "object",
-                    "additionalProperties": False,
-                    "required": ["matchLabels"],
-                    "properties": {"matchLabels": LABELS},
-                },
-                "podMetricsEndpoints": {
-                    "type": "array",
-                    "minItems": 1,
-                    "items": {
-                        "type": "object",
-                        "additionalProperties": False,
-                        "required": ["port", "path"],
-                        "properties": {
-                            "port": {"type": "string"},
-                            "path": {"type": "string"},
-                            "scheme": {"const": "https"},
-                            "authorization": {"type": "object", "required": ["credentials"]},
-                            "tlsConfig": {"type": "object", "required": ["serverName", "ca"]},
-                            "interval": {"type": "string", "pattern": "^[0-9]+(ms|s|m|h)$"},
-                        },
-                    },
-                },
-            },
-        },
-    },
-}
-
 
 class Manifests:
-    """The rendered objects of an overlay, and access to their parts."""
+    """The rendered objects of the chart or an overlay, and access to their parts."""
 
     def __init__(self, objects):
         self.objects = objects
@@ -145,15 +95,11 @@ class Manifests:
         """Returns the environment that Kubernetes would give the broker in this pod."""
         environment = {}
         for source in self.broker.get("envFrom", []):
-            config_map = next(
-                o for o in self.of("ConfigMap") if o["metadata"]["name"] == source["configMapRef"]["name"]
-            )
-            environment.update(config_map["data"])
+            if "configMapRef" in source:
+                environment.update(self.one("ConfigMap", source["configMapRef"]["name"]).get("data", {}))
         for variable in self.broker["env"]:
             origin = variable.get("valueFrom", {})
-            if "secretKeyRef" in origin:
-                value = "from-a-key-of-a-secret"
-            elif "fieldRef" in origin:
+            if "fieldRef" in origin:
                 value = {"metadata.name": pod}[origin["fieldRef"]["fieldPath"]]
             else:
                 # As in Kubernetes, a variable can refer only to earlier ones.
@@ -205,12 +151,8 @@ def of_object(obj):
 
 def schemas(manifests):
     for obj in manifests.objects:
-        if obj["apiVersion"] == "cert-manager.io/v1":
-            continue  # no package has these schemas; references() checks how the objects fit together
-        if obj["kind"] == "PodMonitor":
-            for error in jsonschema.Draft202012Validator(POD_MONITOR).iter_errors(obj):
-                yield f"{of_object(obj)}: {error.json_path}: {error.message}"
-            continue
+        if obj["apiVersion"] in ("cert-manager.io/v1", "monitoring.coreos.com/v1"):
+            continue  # no package has these schemas; in testing/kubernetes, an API server checks them
         for version in KUBERNETES:
             try:
                 kubernetes_validate.validate(obj, version, strict=True)
@@ -220,21 +162,13 @@ def schemas(manifests):
                 yield e.message
 
 
-def csi_attributes(manifests, name):
-    """Returns the values of one attribute of the certificates that the pods request."""
-    requests = [volume["csi"]["volumeAttributes"] for volume in manifests.pod["volumes"] if "csi" in volume]
-    return [request[key] for request in requests if (key := f"csi.cert-manager.io/{name}") in request]
-
-
 def references(manifests):
     """Every object that another object refers to exists."""
     here = {(o["kind"], o["metadata"]["name"]) for o in manifests.objects}
-    manual = (ROOT / "docs" / "kubernetes.md").read_text()
     pod = manifests.pod
     claims = [c["metadata"]["name"] for c in manifests.stateful_set["spec"]["volumeClaimTemplates"]]
     volumes = {v["name"]: v for v in pod["volumes"]}
     wanted = [("ServiceAccount", pod["serviceAccountName"]), ("Service", manifests.stateful_set["spec"]["serviceName"])]
-    wanted += [("Issuer", name) for name in csi_attributes(manifests, "issuer-name")]
     wanted += [("Issuer", c["spec"]["issuerRef"]["name"]) for c in manifests.of("Certificate")]
     wanted += [("Secret", i["spec"]["ca"]["secretName"]) for i in manifests.of("Issuer") if "ca" in i["spec"]]
     here |= {("Secret", c["spec"]["secretName"]) for c in manifests.of("Certificate")}
@@ -246,10 +180,8 @@ def references(manifests):
         if "secret" in volume:
             secrets.append(volume["secret"]["secretName"])
     for container in manifests.containers:
-        wanted += [("ConfigMap", s["configMapRef"]["name"]) for s in container.get("envFrom", [])]
-        for variable in container.get("env", []):
-            if "secretKeyRef" in variable.get("valueFrom", {}):
-                secrets.append(variable["valueFrom"]["secretKeyRef"]["name"])
+        wanted += [("ConfigMap", s["configMapRef"]["name"]) for s in container.get("envFrom", []) if "configMapRef" in s]
+        secrets += [s["secretRef"]["name"] for s in container.get("envFrom", []) if "secretRef" in s]
         for mount in container.get("volumeMounts", []):
             if mount["name"] not in volumes and mount["name"] not in claims:
                 yield f"container {container['name']} mounts {mount['name']}, which is no volume"
@@ -263,7 +195,7 @@ def references(manifests):
         if (kind, name) not in here:
             yield f"there is no {kind} {name}"
     for secret in secrets:
-        if f"create secret generic {secret}" not in manual and f"create secret tls {secret}" not in manual:
+        if not re.search(f"secret (generic )?{secret} ", MANUAL):
             yield f"docs/kubernetes.md does not say how to create the Secret {secret}"
     for obj in manifests.of("Secret"):
         yield f"{of_object(obj)} must not be in deploy/; operators create Secrets"
@@ -383,8 +315,8 @@ def settings(manifests, server):
         certificates = named("certificates", manifests.broker["volumeMounts"])["mountPath"]
         if found["security.certificates"] != certificates:
             yield f"security.certificates is {found['security.certificates']}, but the volume is at {certificates}"
-        for uri in csi_attributes(manifests, "uri-sans"):
-            if not re.fullmatch(rf"raftbroker://{found['cluster.name']}/(nodes|proxies)/\$\{{POD_NAME}}", uri):
+        for uri in (uri for c in manifests.of("Certificate") for uri in c["spec"].get("uris", [])):
+            if not re.fullmatch(rf"raftbroker://{found['cluster.name']}/(nodes/\*|proxies/envoy)", uri):
                 yield f"a certificate has the URI {uri}, but cluster.name is {found['cluster.name']}"
         if found["membership.kubernetes.enabled"] != "true":
             yield f"membership.kubernetes is not enabled for {name}"
@@ -400,9 +332,6 @@ def settings(manifests, server):
         least = pause + seconds(found["shutdown.timeout"]) + LAST_SECONDS
         if manifests.pod["terminationGracePeriodSeconds"] < least:
             yield f"a pod is killed after {manifests.pod['terminationGracePeriodSeconds']} s, but may need {least} s"
-        with_databases = any(v["name"] == "BROKER_POSTGRES_PASSWORD" for v in manifests.broker["env"])
-        if (found["archive.enabled"] == "true") != with_databases:
-            yield f"archive.enabled is {found['archive.enabled']}, but BROKER_POSTGRES_PASSWORD is set: {with_databases}"
         if manifests.envoy is not None:
             yield from limits_of_envoy(manifests, found)
 
@@ -577,37 +506,67 @@ def type_of(resource, kind):
         yield f"{resource['name']} is no {kind}"
 
 
-def render(kubectl, directory):
-    answer = subprocess.run([kubectl, "kustomize", str(directory)], capture_output=True, text=True, timeout=60)
+def rendered(*command, stdin=""):
+    answer = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=60)
     # Treat warnings as errors: they are about features that will be removed.
     if answer.returncode != 0 or answer.stderr:
-        raise RuntimeError(answer.stderr.strip())
-    return Manifests(list(yaml.safe_load_all(answer.stdout)))
+        raise RuntimeError(answer.stdout[-2000:] + answer.stderr.strip())
+    return answer.stdout
 
 
-def example(kubectl):
-    """Renders the example overlay in docs/kubernetes.md."""
-    [shown] = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "kubernetes.md").read_text(), re.DOTALL)
+def chart(values):
+    text = rendered("helm", "template", "broker", ROOT / "deploy", "--namespace", "messages", "--values", "-", stdin=values)
+    objects = [o for o in yaml.safe_load_all(text) if o]
+    for obj in objects:
+        obj["metadata"]["namespace"] = "messages"
+    return Manifests(objects)
+
+
+def overlay(kustomization):
+    """Renders a user's overlay, which lies beside deploy."""
     with tempfile.TemporaryDirectory() as directory:
-        deploy = Path(directory) / "deploy"
-        shutil.copytree(ROOT / "deploy", deploy, ignore=shutil.ignore_patterns("target"))
-        overlay = deploy / "overlays" / "mine"
-        overlay.mkdir()
-        (overlay / "kustomization.yaml").write_text(shown)
-        return render(kubectl, overlay)
+        shutil.copytree(ROOT / "deploy", Path(directory, "deploy"), ignore=shutil.ignore_patterns("target"))
+        Path(directory, "mine").mkdir()
+        Path(directory, "mine", "kustomization.yaml").write_text(kustomization)
+        return Manifests(list(yaml.safe_load_all(rendered("kubectl", "kustomize", Path(directory, "mine")))))
 
 
-def with_global_limits(kubectl):
-    """Renders an overlay with all components for Envoy."""
-    with tempfile.TemporaryDirectory() as directory:
-        deploy = Path(directory) / "deploy"
-        shutil.copytree(ROOT / "deploy", deploy, ignore=shutil.ignore_patterns("target"))
-        overlay = deploy / "overlays" / "mine"
-        overlay.mkdir()
-        (overlay / "kustomization.yaml").write_text(
-            "resources: [../embedded]\ncomponents: [../../envoy-global-limits]\n"
-        )
-        return render(kubectl, overlay)
+def example(name):
+    """Returns a file that docs/kubernetes.md shows."""
+    return re.search(f"<!-- test: {name} -->\n```yaml\n(.*?)```", MANUAL, re.DOTALL)[1]
+
+
+def variants():
+    """Returns functions that render the manifests, by name."""
+    return {
+        "the chart with the example's values": lambda: chart(example("helm file")),
+        "the chart for production": lambda: chart(example("helm production file")),
+        "the chart without Envoy": lambda: chart("{envoy: {enabled: false}, oneMachine: true, external: {enabled: true, type: NodePort}}"),
+        "the example overlay": lambda: overlay(example("kustomize file")),
+        "the overlay for production": lambda: overlay(example("kustomize production file")),
+        "the overlay local with global limits": lambda: overlay(
+            "{resources: [../deploy/kustomize/local], components: [../deploy/envoy-global-limits]}"
+        ),
+    }
+
+
+def problems_of(*command):
+    try:
+        rendered(*command)
+        return []
+    except RuntimeError as e:
+        return [str(e)]
+
+
+def wrong_values():
+    """The chart refuses values that it does not know, or with which the cluster would not start."""
+    for values in ("replica: 5", "replicas: 2", "settings: {cluster: {shards: 0}}", "envoy: {files: {limit.yaml: a}}", "storage: {size: 20}"):
+        try:
+            chart(values)
+            yield f"the chart accepts {values}"
+        except RuntimeError as e:
+            if "schema" not in str(e):
+                yield str(e)
 
 
 def breakages():
@@ -638,7 +597,6 @@ def breakages():
     return [
         ("an unknown field", schemas, "imagePullPolcy", lambda m: m.broker.update(imagePullPolcy="Always")),
         ("a text instead of a number", schemas, "three", lambda m: m.stateful_set["spec"].update(replicas="three")),
-        ("an unknown field of a PodMonitor", schemas, "paths", lambda m: m.one("PodMonitor")["spec"].update(paths=[])),
         ("an unknown kind", schemas, "Rule", lambda m: m.one("Role").update(kind="Rule")),
         ("a Secret", references, "operators create", lambda m: m.one("ConfigMap", "broker-settings").update(kind="Secret")),
         ("a Secret that the manual does not mention", references, "other", lambda m: m.pod["volumes"].append(OTHER_SECRET)),
@@ -658,9 +616,8 @@ def breakages():
         ("a port that no container has", settings, "9192", replace(config, "broker.yaml", "0.0.0.0:9191", "0.0.0.0:9192")),
         ("a member by another name", settings, "refused", replace(config, "broker.yaml", "broker-0.broker-peers", "other")),
         ("certificates of another cluster", settings, "URI", lambda m: variables(m).update(BROKER_CLUSTER_NAME="other")),
-        ("an issuer that does not exist", references, "no Issuer", lambda m: m.objects.remove(m.one("Issuer", "broker-nodes"))),
+        ("an issuer that does not exist", references, "no Issuer", lambda m: m.objects.remove(m.one("Issuer", "broker-authority"))),
         ("too little time to stop", settings, "killed", lambda m: m.pod.update(terminationGracePeriodSeconds=30)),
-        ("an archive that is switched off", settings, "archive", lambda m: variables(m).update(BROKER_ARCHIVE_ENABLED="false")),
         ("a sidecar for another port", settings, "9191", replace(beside, "sidecar.yaml", "value: 9091", "value: 9191")),
         ("a sidecar that finds no other node", settings, "peerz", replace(beside, "sidecar.yaml", "broker-peers", "broker-peerz")),
         ("an unknown field in sidecar.yaml", envoy, "retry_budge", replace(beside, "sidecar.yaml", "retry_budget", "retry_budge")),
@@ -685,7 +642,6 @@ OTHER_SECRET = {"name": "other", "secret": {"secretName": "other"}}
 
 def main():
     options = argparse.ArgumentParser()
-    options.add_argument("--kubectl", required=True)
     options.add_argument("--envoy")
     options.add_argument("--server", default=str(ROOT / "bin" / "broker-server"))
     options.add_argument("--self-check", action="store_true")
@@ -730,13 +686,10 @@ def main():
     if not options.self_check:
         namespace = yaml.safe_load((ROOT / "deploy" / "namespace.yaml").read_text())
         report("deploy/namespace.yaml is valid", list(schemas(Manifests([namespace]))))
-        rendered = {
-            str(directory.relative_to(ROOT)): functools.partial(render, options.kubectl, directory)
-            for directory in sorted(file.parent for file in OVERLAYS.glob("*/kustomization.yaml"))
-        }
-        rendered["the example in docs/kubernetes.md"] = functools.partial(example, options.kubectl)
-        rendered["deploy/envoy-global-limits"] = functools.partial(with_global_limits, options.kubectl)
-        for name, manifests_of in rendered.items():
+        report("Helm's lint accepts the chart", problems_of("helm", "lint", "--strict", ROOT / "deploy"))
+        report("the chart refuses wrong values", list(wrong_values()))
+        report("deploy/kustomize is up to date", problems_of(ROOT / "deploy" / "kustomize" / "render", "--check"))
+        for name, manifests_of in variants().items():
             problems = []
             try:
                 manifests = manifests_of()
@@ -748,7 +701,7 @@ def main():
             report(f"{name} is valid and consistent", problems)
 
     # Put the mistakes into the overlay with all features.
-    whole = render(options.kubectl, OVERLAYS / "production")
+    whole = overlay(example("kustomize production file"))
     broken = [breakage for breakage in breakages() if breakage[1] in checks]
     let_through = []
     for what, check, why, edit in broken:

@@ -1,5 +1,5 @@
-# You apply this file separately. If it were part of an overlay, kubectl delete -k would delete the namespace too, and with it the
-# volumes that contain the messages.
+# You apply this file separately. If it were part of the chart or an overlay, uninstalling would delete the namespace too, and with it
+# the volumes that contain the messages.
 apiVersion: v1
 kind: Namespace
 metadata:

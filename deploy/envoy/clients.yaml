@@ -54,6 +54,9 @@ resources:
               common_http_protocol_options:
                 # For a connection without calls.
                 idle_timeout: 3600s
+                # Then the client opens a new connection for further calls, so that clients spread over nodes that were added or
+                # restarted. Running calls and streams continue.
+                max_connection_duration: 1800s
               http2_protocol_options:
                 # As many as the node allows: limits.maxStreamsPerConnection and 4,000 other calls.
                 max_concurrent_streams: 5000
@@ -64,11 +67,17 @@ resources:
                   timeout: 10s
               access_log:
                 - name: envoy.access_loggers.stdout
+                  # Every call that failed, and this percentage of the others.
+                  filter:
+                    or_filter:
+                      filters:
+                        - grpc_status_filter: {statuses: [OK], exclude: true}
+                        - runtime_filter: {runtime_key: raftbroker.logged, percent_sampled: {numerator: 0}, use_independent_randomness: true}
                   typed_config:
                     "@type": type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StdoutAccessLog
                     log_format:
                       omit_empty_values: true
-                      # One line for each call, written when it ends.
+                      # One line, written when the call ends.
                       json_format:
                         time: "%START_TIME(%Y-%m-%dT%H:%M:%S.%3fZ)%"
                         method: "%REQ(:PATH)%"

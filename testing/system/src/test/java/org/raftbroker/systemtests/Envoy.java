@@ -36,12 +36,15 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 
 /**
  * A real Envoy on this machine with the configuration of {@code deploy/envoy}. Only the addresses,
- * the directories and the limits differ, and clients may use certificates. One thread.
+ * the directories and the limits differ, all calls are logged, and clients may use certificates. One thread.
  */
 final class Envoy implements AutoCloseable {
   /** The limit of publishes, as written in limits.yaml. */
   static final String PUBLISH_LIMIT =
       "&publish {tokens_per_fill: 2000, fill_interval: 1s, max_tokens: 4000}";
+
+  /** The share of successful calls in the log, as written in clients.yaml. */
+  static final String ONLY_FAILURES_LOGGED = "percent_sampled: {numerator: 0}";
 
   /** The allowed origins of pages, as written in clients.yaml. */
   static final String NO_ORIGINS = "allow_origin_string_match: []";
@@ -97,6 +100,7 @@ final class Envoy implements AutoCloseable {
     replacements.putIfAbsent("address: 0.0.0.0, port_value: 8443", at(1));
     replacements.putIfAbsent("address: 127.0.0.1, port_value: 9901", at(2));
     replacements.putIfAbsent("address: 0.0.0.0, port_value: 9902", at(3));
+    replacements.putIfAbsent(ONLY_FAILURES_LOGGED, "percent_sampled: {numerator: 100}");
     replacements.putIfAbsent(OWN_NODE, atNode(cluster, 1));
     replacements.putIfAbsent(OTHER_NODES, nodesExcept(cluster, 1));
     for (int n = 1; n <= cluster.size(); n++) {
@@ -331,11 +335,11 @@ final class Envoy implements AutoCloseable {
    * @param certificate name in the client's certificate; empty without one
    * @param status gRPC's name for the outcome
    */
-  record Call(Instant at, String client, String certificate, String status) {
+  record Call(Instant at, String method, String client, String certificate, String status) {
     private static Call parse(String line) {
       return new Call(
           Instant.parse(value(line, "time")),
-          value(line, "client"),
+          value(line, "method"), value(line, "client"),
           value(line, "certificate"),
           value(line, "grpc_status"));
     }

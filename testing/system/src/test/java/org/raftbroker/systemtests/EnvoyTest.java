@@ -325,6 +325,34 @@ class EnvoyTest {
     }
   }
 
+  /** In the past, clients kept their connection for ever, so a new node got none of them. */
+  @Test
+  void anOldConnectionIsReplacedWhileItsSubscriptionContinues(LocalCluster cluster) throws Exception {
+    var shortLife = Map.of("max_connection_duration: 1800s", "max_connection_duration: 1s");
+    try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, shortLife);
+        BrokerClient client =
+            BrokerClient.builder(envoy.uri("").getAuthority())
+                .credentials(envoy.certificates().ofJavaClient("java"))
+                .build();
+        Subscription subscription = client.subscribe("envoy.age", StartAt.earliest())) {
+      Awaitility.await("publishes have used two connections")
+          .atMost(BOUND)
+          .until(
+              () -> {
+                long id = client.publish("envoy.age", ByteString.EMPTY).get(30, TimeUnit.SECONDS);
+                assertThat(subscription.next().getId()).isEqualTo(id);
+                return envoy.calls().stream()
+                        .filter(call -> call.method().endsWith("/Publish"))
+                        .map(Envoy.Call::client)
+                        .distinct()
+                        .count()
+                    > 1;
+              });
+
+      assertThat(envoy.calls()).noneMatch(call -> call.method().contains("Subscribe"));
+    }
+  }
+
   @Test
   void onlyWhatIsForClientsGetsThroughAndNobodyBorrowsAnIdentity(LocalCluster cluster) {
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of());

@@ -1,17 +1,17 @@
+{{- if .Values.monitoring.enabled }}
 # Each node has its own metrics. A PodMonitor finds the pods directly, so the service for clients needs no port for metrics.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: broker
-  namespace: raftbroker
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- merge (include "raftbroker.labels" . | fromYaml) .Values.monitoring.labels | toYaml | nindent 4 }}
 spec:
   # Sets job="raftbroker" in every namespace.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
-      app.kubernetes.io/name: raftbroker
+      {{- include "raftbroker.labels" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
       path: /metrics
@@ -21,6 +21,7 @@ spec:
       authorization:
         credentials: {name: broker-metrics, key: token}
       tlsConfig:
-        serverName: broker
+        serverName: localhost
         ca:
           secret: {name: broker-metrics, key: ca.crt}
+{{- end }}

@@ -5,32 +5,39 @@ kind: NetworkPolicy
 metadata:
   name: broker-peers
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: raftbroker
+      {{- include "raftbroker.labels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     - from:
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: raftbroker
+              {{- include "raftbroker.labels" . | nindent 14 }}
       ports:
         - {port: grpc}
         - {port: raft}
         - {port: gossip}
+    # The pod of "helm test".
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: raftbroker-test
+      ports:
+        - {port: grpc}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: broker-clients
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: raftbroker
+      {{- include "raftbroker.labels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     # Only pods of this namespace, and other namespaces, that have the client label. They must still authenticate.
@@ -42,28 +49,31 @@ spec:
             matchLabels:
               raftbroker.org/client: "true"
       ports:
-        - {port: grpc}
+        - {port: {{ include "raftbroker.clientPort" . }}}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: broker-metrics
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: raftbroker
+      {{- include "raftbroker.labels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # The label that the Prometheus operator gives its pods, and its usual namespace. Probes need no rule: they come from the machine
-    # itself, which policies do not restrict.
+    # The label that the Prometheus operator gives its pods. Probes need no rule: they come from the machine itself,
+    # which policies do not restrict.
     - from:
         - namespaceSelector:
             matchLabels:
-              kubernetes.io/metadata.name: monitoring
+              kubernetes.io/metadata.name: {{ .Values.monitoring.namespace }}
           podSelector:
             matchLabels:
               app.kubernetes.io/name: prometheus
       ports:
         - {port: http}
+        {{- if .Values.envoy.enabled }}
+        - {port: 9902}
+        {{- end }}

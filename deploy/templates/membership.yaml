@@ -4,7 +4,7 @@ kind: ServiceAccount
 metadata:
   name: broker
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 # The StatefulSet requests the token explicitly. Other pods that use the account by mistake get no token.
 automountServiceAccountToken: false
 ---
@@ -13,7 +13,7 @@ kind: Role
 metadata:
   name: raftbroker-membership
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -28,7 +28,7 @@ kind: RoleBinding
 metadata:
   name: raftbroker-membership
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -36,3 +36,4 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: broker
+    namespace: {{ .Release.Namespace }}

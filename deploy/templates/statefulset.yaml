@@ -3,12 +3,10 @@ kind: StatefulSet
 metadata:
   name: broker
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   serviceName: broker-peers
-  # Three nodes survive the loss of one. Change the number in an overlay, not with kubectl scale: the next kubectl apply would undo
-  # that, and could remove several nodes at once.
-  replicas: 3
+  replicas: {{ .Values.replicas }}
   # Start all pods at once. The first start needs all nodes of cluster.members, so a node must not wait until the previous one is ready.
   # Updates still restart one pod after the other.
   podManagementPolicy: Parallel
@@ -16,7 +14,7 @@ spec:
     type: RollingUpdate
   selector:
     matchLabels:
-      app.kubernetes.io/name: raftbroker
+      {{- include "raftbroker.labels" . | nindent 6 }}
   # Keep the volume of a removed node until an operator deletes it.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
@@ -25,9 +23,14 @@ spec:
     metadata:
       labels:
         # membership.kubernetes finds the other pods by this label.
-        app.kubernetes.io/name: raftbroker
+        {{- include "raftbroker.labels" . | nindent 8 }}
       annotations:
         kubectl.kubernetes.io/default-container: broker
+        # Restarts the nodes when their files change.
+        checksum/settings: {{ include (print .Template.BasePath "/settings.yaml") . | cat (toJson .Values.env) | sha256sum }}
+        {{- if .Values.envoy.enabled }}
+        checksum/envoy: {{ omit (include "raftbroker.envoyFiles" . | fromYaml) "limits.yaml" "global-limits.yaml" | toYaml | sha256sum }}
+        {{- end }}
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
@@ -35,15 +38,9 @@ spec:
       enableServiceLinks: false
       # Longer than preStop, plus shutdown.timeout, plus the 10 s after which a node ends itself.
       terminationGracePeriodSeconds: 45
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        # By default, every start checks all files of the volume.
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+      {{- include "raftbroker.podSecurity" . | nindent 6 }}
+      {{- include "raftbroker.placement" . | nindent 6 }}
+      {{- if not .Values.oneMachine }}
       affinity:
         podAntiAffinity:
           # Two nodes on one machine would fail together, and with them the majority.
@@ -51,7 +48,8 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels:
-                  app.kubernetes.io/name: raftbroker
+                  {{- include "raftbroker.labels" . | nindent 18 }}
+      {{- end }}
       topologySpreadConstraints:
         # Spread the nodes over zones if possible. With only one zone, or with a full zone, the cluster still runs.
         - topologyKey: topology.kubernetes.io/zone
@@ -59,13 +57,12 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: raftbroker
+              {{- include "raftbroker.labels" . | nindent 14 }}
       initContainers:
         # When a node starts, it looks up its own name to report its address to the others. A restarted pod has a new address, but each
         # name server may return the old one for a while. So wait for three correct answers in a row.
         - name: own-name
-          image: raftbroker
-          imagePullPolicy: IfNotPresent
+          {{- include "raftbroker.image" . | nindent 10 }}
           command:
             - bash
             - -euc
@@ -91,23 +88,62 @@ spec:
           resources:
             requests: {cpu: 10m, memory: 16Mi}
             limits: {memory: 64Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          {{- include "raftbroker.containerSecurity" . | nindent 10 }}
+        {{- if .Values.envoy.enabled }}
+        # Copies the compiled contract, which translates JSON, from the node's own image, so that both have the same version.
+        - name: contract
+          {{- include "raftbroker.image" . | nindent 10 }}
+          command: [cp, /opt/raftbroker/proto/raftbroker.protoset, /etc/envoy-contract/]
+          resources:
+            requests: {cpu: 10m, memory: 16Mi}
+            limits: {memory: 64Mi}
+          {{- include "raftbroker.containerSecurity" . | nindent 10 }}
+          volumeMounts:
+            - {name: contract, mountPath: /etc/envoy-contract}
+        # A sidecar. It starts before the node and stops after it, so that the node's last answers reach its clients.
+        - name: envoy
+          restartPolicy: Always
+          image: {{ quote .Values.envoy.image }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [envoy]
+          args:
+            - --config-path
+            - /etc/envoy/sidecar.yaml
+            # By default, Envoy starts a thread with its own connections for each processor of the machine.
+            - --concurrency
+            - "2"
+            # Hot restart needs shared memory, and is not used here.
+            - --disable-hot-restart
+            # Otherwise, a misspelt key in limits.yaml could remove a limit or set it to zero. With this option, Envoy keeps the old file.
+            - --reject-unknown-dynamic-fields
+          ports:
+            - {name: grpc-tls, containerPort: 8443}
+            - {name: envoy-metrics, containerPort: 9902}
+          # Without a certificate, the port stays closed and the pod is not ready. No startup probe: the node must not wait for Envoy.
+          readinessProbe:
+            tcpSocket: {port: grpc-tls}
+            periodSeconds: 5
+            failureThreshold: 2
+          resources: {{ toJson .Values.envoy.resources }}
+          {{- include "raftbroker.containerSecurity" . | nindent 10 }}
+          volumeMounts:
+            - {name: envoy, mountPath: /etc/envoy, readOnly: true}
+            - {name: contract, mountPath: /etc/envoy-contract, readOnly: true}
+            - {name: tls, mountPath: /etc/envoy-tls, readOnly: true}
+            - {name: proxy, mountPath: /etc/envoy-proxy, readOnly: true}
+        {{- end }}
       containers:
         - name: broker
-          image: raftbroker
-          imagePullPolicy: IfNotPresent
+          {{- include "raftbroker.image" . | nindent 10 }}
           ports:
             - {name: grpc, containerPort: 9091}
             - {name: raft, containerPort: 9191}
             - {name: gossip, containerPort: 9291}
             - {name: http, containerPort: 9391}
           envFrom:
-            - configMapRef:
-                name: broker-settings
+            - configMapRef: {name: broker-settings}
+            # Passwords, as BROKER_ variables.
+            - secretRef: {name: broker-secrets, optional: true}
           env:
             - name: POD_NAME
               valueFrom:
@@ -120,10 +156,8 @@ spec:
             - {name: BROKER_NODE_RAFT, value: "$(POD_NAME).broker-peers:9191"}
             - {name: BROKER_NODE_HTTP, value: "$(POD_NAME).broker-peers:9391"}
             - {name: BROKER_NODE_GOSSIP, value: "$(POD_NAME).broker-peers:9291"}
-            # With kubectl exec, brokerctl uses the node's certificate, which may do everything.
-            - {name: BROKERCTL_TLS_CA, value: /etc/raftbroker-tls/ca.crt}
-            - {name: BROKERCTL_TLS_CERT, value: /etc/raftbroker-tls/tls.crt}
-            - {name: BROKERCTL_TLS_KEY, value: /etc/raftbroker-tls/tls.key}
+            # For kubectl exec.
+            {{- include "raftbroker.brokerctl" . | nindent 12 }}
             # RocksDB unpacks its library here. The data volume may be mounted noexec, so the library could not run there.
             - {name: ROCKSDB_SHAREDLIB_DIR, value: /tmp}
           # /healthz answers once the process has opened its files. A slow disk may take five minutes. Then the liveness probe begins.
@@ -149,16 +183,8 @@ spec:
             preStop:
               exec:
                 command: [sleep, "5"]
-          resources:
-            requests: {cpu: 500m, memory: 768Mi}
-            # The least that a node needs; its heap and caches grow with the limit. No limit for the processor, because a
-            # throttled node misses elections.
-            limits: {memory: 768Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          resources: {{ toJson .Values.resources }}
+          {{- include "raftbroker.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/raftbroker}
             - {name: config, mountPath: /etc/raftbroker, readOnly: true}
@@ -166,31 +192,28 @@ spec:
             # For the native code of RocksDB and Netty.
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - name: certificates
-          csi:
-            driver: csi.cert-manager.io
-            readOnly: true
-            volumeAttributes:
-              csi.cert-manager.io/issuer-name: broker-nodes
-              csi.cert-manager.io/common-name: ${POD_NAME}
-              csi.cert-manager.io/uri-sans: raftbroker://raftbroker/nodes/${POD_NAME}
-              csi.cert-manager.io/dns-names: ${POD_NAME}.broker-peers,broker,broker.${POD_NAMESPACE},broker.${POD_NAMESPACE}.svc,broker.${POD_NAMESPACE}.svc.cluster.local,localhost
-              csi.cert-manager.io/ip-sans: 127.0.0.1
-              csi.cert-manager.io/key-usages: digital signature,server auth,client auth
-              csi.cert-manager.io/key-encoding: PKCS8
-              csi.cert-manager.io/fs-group: "10001"
-        - name: config
-          configMap:
-            name: broker-config
-        - name: tmp
-          emptyDir:
-            sizeLimit: 128Mi
+        - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
+        - {name: config, configMap: {name: broker-config}}
+        - {name: tmp, emptyDir: {sizeLimit: 128Mi}}
+        {{- if .Values.envoy.enabled }}
+        - name: envoy
+          projected:
+            sources:
+              - configMap: {name: broker-envoy}
+              - configMap: {name: broker-envoy-limits}
+        - {name: contract, emptyDir: {sizeLimit: 1Mi}}
+        # Envoy's certificates: for its clients, and for the nodes.
+        - {name: tls, secret: {secretName: {{ .Values.envoy.certificateSecret }}, defaultMode: 0440}}
+        - {name: proxy, secret: {secretName: broker-proxy, defaultMode: 0440}}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
-        # Uses the default storage class. Set storageClassName to one with local SSDs if possible: every publish waits for an fsync.
         accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
         resources:
           requests:
-            storage: 20Gi
+            storage: {{ .Values.storage.size }}

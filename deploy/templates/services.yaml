@@ -4,14 +4,12 @@ kind: Service
 metadata:
   name: broker
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   selector:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
   ports:
-    - name: grpc
-      port: 9091
-      targetPort: grpc
+    - {name: clients, port: {{ include "raftbroker.clientPort" . }}, targetPort: {{ include "raftbroker.clientPort" . }}}
 ---
 # For the nodes: a stable name for each pod, as in broker-0.broker-peers.
 apiVersion: v1
@@ -19,13 +17,13 @@ kind: Service
 metadata:
   name: broker-peers
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   # Nodes must find each other before they can be ready.
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
   ports:
     - {name: grpc, port: 9091, targetPort: grpc}
     - {name: raft, port: 9191, targetPort: raft}

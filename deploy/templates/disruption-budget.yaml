@@ -4,10 +4,10 @@ kind: PodDisruptionBudget
 metadata:
   name: broker
   labels:
-    app.kubernetes.io/name: raftbroker
+    {{- include "raftbroker.labels" . | nindent 4 }}
 spec:
   # For any number of nodes: by default, shards have three replicas and survive the loss of one.
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: raftbroker
+      {{- include "raftbroker.labels" . | nindent 6 }}

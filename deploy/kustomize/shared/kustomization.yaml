@@ -1,10 +1,8 @@
 # Moves messages to Cassandra, and subjects to PostgreSQL. You run both databases. storage.env has their addresses, and the Secret
-# broker-databases the logins (docs/kubernetes.md). Choose this before the first start: a cluster that has messages cannot get an
+# broker-secrets the passwords (docs/kubernetes.md). Choose this before the first start: a cluster that has messages cannot get an
 # archive later.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-
-namespace: raftbroker
 
 resources:
   - ../embedded
@@ -13,6 +11,3 @@ configMapGenerator:
   - name: broker-settings
     behavior: merge
     envs: [storage.env]
-
-patches:
-  - path: passwords.yaml

@@ -1,9 +1,9 @@
-# To try RaftBroker on one machine (kind, minikube), without Envoy. All three nodes run there, so messages are lost if that machine is lost.
+# To try RaftBroker on one machine (kind, minikube). All three nodes run there, so messages are lost if that machine is lost.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 
 resources:
-  - ../../base
+  - ../embedded
 
 patches:
   - target:

@@ -1,0 +1,34 @@
+# Do not edit: deploy/kustomize/render writes this file from deploy/templates, which has the comments.
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: broker-external
+  labels:
+    app.kubernetes.io/name: raftbroker
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: raftbroker
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - ipBlock: {cidr: "0.0.0.0/0"}
+      ports:
+        - {port: 8443}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: broker-external
+  labels:
+    app.kubernetes.io/name: raftbroker
+  annotations: {}
+spec:
+  type: LoadBalancer
+  externalTrafficPolicy: Local
+  loadBalancerSourceRanges: ["0.0.0.0/0"]
+  selector:
+    app.kubernetes.io/name: raftbroker
+  ports:
+    - {name: clients, port: 8443, targetPort: 8443}

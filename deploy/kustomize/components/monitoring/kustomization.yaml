@@ -1,0 +1,6 @@
+# A PodMonitor, for clusters with the Prometheus operator.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+
+resources:
+  - rendered.yaml

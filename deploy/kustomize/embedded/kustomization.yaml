@@ -1,0 +1,15 @@
+# The default, and the base of all overlays: three nodes on three machines, with all data on their own disks, and an Envoy beside each.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+
+namespace: raftbroker
+
+resources:
+  - rendered.yaml
+  - ../../envoy
+
+# Settings as BROKER_ variables, to which an overlay adds with behavior: merge. The name ends with a hash, so a change restarts the nodes.
+configMapGenerator:
+  - name: broker-settings
+    literals:
+      - BROKER_LOG_FORMAT=json

@@ -1,0 +1,52 @@
+{{- if .Values.certificates.certManager }}
+{{- $service := printf "broker.%s" .Release.Namespace }}
+{{- $hosts := concat (list $service (print $service ".svc") (print $service ".svc.cluster.local") "broker" "localhost") .Values.certificates.hosts }}
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: broker-self-signed
+spec:
+  selfSigned: {}
+---
+# The authority that signs the certificates of the nodes and of Envoy, and nothing for clients.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: broker-authority
+spec:
+  isCA: true
+  commonName: RaftBroker nodes
+  secretName: broker-authority
+  duration: 87600h
+  # With a new key, nodes with old and with new certificates would refuse each other.
+  privateKey: {algorithm: ECDSA, rotationPolicy: Never}
+  issuerRef: {name: broker-self-signed}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: broker-authority
+spec:
+  ca: {secretName: broker-authority}
+{{- range $name, $holder := dict "nodes" "nodes/*" "proxy" "proxies/envoy" }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: broker-{{ $name }}
+spec:
+  secretName: broker-{{ $name }}
+  commonName: broker-{{ $name }}
+  uris: ["raftbroker://{{ $.Values.settings.cluster.name }}/{{ $holder }}"]
+  dnsNames:
+    {{- toYaml $hosts | nindent 4 }}
+    {{- if eq $name "nodes" }}
+    - "*.broker-peers"
+    {{- end }}
+  ipAddresses: [127.0.0.1]
+  usages: [digital signature, server auth, client auth]
+  duration: {{ $.Values.certificates.duration }}
+  privateKey: {algorithm: ECDSA, encoding: PKCS8, rotationPolicy: Always}
+  issuerRef: {name: broker-authority}
+{{- end }}
+{{- end }}

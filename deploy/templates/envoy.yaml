@@ -1,0 +1,21 @@
+{{- if .Values.envoy.enabled }}
+{{- $files := include "raftbroker.envoyFiles" . | fromYaml }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: broker-envoy
+  labels:
+    {{- include "raftbroker.labels" . | nindent 4 }}
+data:
+  {{- omit $files "limits.yaml" "global-limits.yaml" | toYaml | nindent 2 }}
+---
+# A change of these restarts no pod. Kubernetes updates the files within a minute or two, and Envoy loads them.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: broker-envoy-limits
+  labels:
+    {{- include "raftbroker.labels" . | nindent 4 }}
+data:
+  {{- pick $files "limits.yaml" "global-limits.yaml" | toYaml | nindent 2 }}
+{{- end }}

@@ -1,0 +1,41 @@
+{{- with .Values.external }}
+{{- if .enabled }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: broker-external
+  labels:
+    {{- include "raftbroker.labels" $ | nindent 4 }}
+  annotations: {{ toJson .annotations }}
+spec:
+  type: {{ .type }}
+  # Keeps the addresses of clients, by which Envoy limits them and the policy below admits them.
+  externalTrafficPolicy: Local
+  {{- if eq .type "LoadBalancer" }}
+  loadBalancerSourceRanges: {{ toJson .sourceRanges }}
+  {{- end }}
+  selector:
+    {{- include "raftbroker.labels" $ | nindent 4 }}
+  ports:
+    - {name: clients, port: {{ include "raftbroker.clientPort" $ }}, targetPort: {{ include "raftbroker.clientPort" $ }}}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: broker-external
+  labels:
+    {{- include "raftbroker.labels" $ | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "raftbroker.labels" $ | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        {{- range .sourceRanges }}
+        - ipBlock: {cidr: {{ quote . }}}
+        {{- end }}
+      ports:
+        - {port: {{ include "raftbroker.clientPort" $ }}}
+{{- end }}
+{{- end }}

@@ -1,0 +1,7 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: broker-settings
+  labels:
+    {{- include "raftbroker.labels" . | nindent 4 }}
+data: {{ toJson .Values.env }}
