@@ -1,0 +1,349 @@
+"""What an operator does with a cluster, with the commands of docs/kubernetes.md. "run" starts this beside a Kubernetes."""
+
+import json
+import os
+import re
+import socket
+import ssl
+import subprocess
+import sys
+import textwrap
+import time
+import urllib.request
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+HUB = os.environ["HUB"]
+LOGS = Path(os.environ["LOGS"])
+WORK = Path(os.environ["STATE"]) / "operator"
+
+# The longest that a message may take to be acknowledged, delivered or worked.
+PAUSE_SECONDS = 10
+# The longest that a command or a wait may take.
+PATIENCE_SECONDS = 420
+
+# The blocks of the page that follow a comment <!-- test: NAME -->.
+PAGE = dict(re.findall(r"<!-- test: (.+?) -->\n```\w+\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.DOTALL))
+
+
+class Failure(Exception):
+    pass
+
+
+def require(condition, problem):
+    if not condition:
+        raise Failure(problem)
+
+
+def shell(script, stdin="", **variables):
+    """Runs a script in the operator's directory, and returns its output."""
+    done = subprocess.run(
+        ["timeout", str(PATIENCE_SECONDS), "bash", "-euo", "pipefail", "-c", script],
+        input=stdin,
+        cwd=WORK,
+        env=os.environ | variables,
+        capture_output=True,
+        text=True,
+    )
+    with open(LOGS / "commands.log", "a") as log:
+        log.write(f"{time.strftime('%T')} $ {script.strip()}\n{done.stdout[:3000]}{done.stderr}\n")
+    require(done.returncode == 0, f"{script.strip()}\nended with {done.returncode}: {done.stdout[-3000:]}{done.stderr}")
+    return done.stdout
+
+
+def page(name, **variables):
+    return shell(PAGE[name], **variables)
+
+
+def wait_until(what, condition):
+    """Returns the first true result of a condition. A command in it may fail meanwhile."""
+    end, problem = time.monotonic() + PATIENCE_SECONDS, ""
+    while time.monotonic() < end:
+        try:
+            if result := condition():
+                return result
+        except (Failure, OSError) as e:
+            problem = f": {e}"
+        time.sleep(2)  # each attempt starts programs, which compete with the nodes for the processors
+    raise Failure(f"gave up waiting until {what}{problem}")
+
+
+def get(what):
+    return json.loads(shell(f"kubectl -n raftbroker get {what} -o json"))
+
+
+def pods():
+    return {pod["metadata"]["name"]: pod for pod in get("pods -l app.kubernetes.io/name=raftbroker")["items"]}
+
+
+def containers():
+    """Returns the ids of the containers of all nodes, which change with every restart."""
+    states = (pod["status"] for pod in pods().values())
+    return {c["containerID"] for state in states for c in state["containerStatuses"] + state["initContainerStatuses"]}
+
+
+def brokerctl(arguments):
+    return shell(f"kubectl -n raftbroker exec broker-0 -- brokerctl {arguments}")
+
+
+def await_nodes(count):
+    """Waits until the cluster has this many ready nodes and no problems, and returns its description."""
+
+    def ready():
+        found = pods().values()
+        conditions = (c for pod in found for c in pod["status"].get("conditions", []) if "deletionTimestamp" not in pod["metadata"])
+        return len(found) == count == sum(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
+
+    wait_until(f"{count} pods are ready", ready)
+    return wait_until("the cluster has no problems", lambda: brokerctl("cluster --check"))
+
+
+def replicas_of_members():
+    """Returns how many shards each member leads or follows."""
+    rows = (re.fullmatch(r"(broker-\d) .* (\d+) +(\d+) +\d+ +\d+", line.strip()) for line in brokerctl("cluster").splitlines())
+    return {row[1]: int(row[2]) + int(row[3]) for row in rows if row}
+
+
+def busiest_node():
+    """Returns the pod to which most clients of the application are connected, and its machine."""
+
+    def clients(pod):
+        established = r":20FB \w+:\w+ 01 "  # at port 8443
+        return len(re.findall(established, shell(f"kubectl -n raftbroker exec {pod} -c broker -- cat /proc/net/tcp")))
+
+    found = pods()
+    pod = max(found, key=clients)
+    return pod, found[pod]["spec"]["nodeName"]
+
+
+def served_certificates():
+    """Returns the certificates that each node and each Envoy present to a new connection."""
+    trust = ssl.create_default_context(cafile=WORK / "ca.crt")
+    trust.set_alpn_protocols(["h2"])
+
+    def served(pod, port):
+        with trust.wrap_socket(socket.create_connection((pod["status"]["podIP"], port), 10), server_hostname="localhost") as connection:
+            return connection.getpeercert(binary_form=True)
+
+    return {served(pod, port) for pod in pods().values() for port in (9091, 8443)}
+
+
+def await_renewal(renew):
+    before, running = served_certificates(), containers()
+    renew()
+    wait_until("all nodes and Envoys have new certificates", lambda: not served_certificates() & before)
+    require(containers() == running, "a container has restarted")
+
+
+class Installation:
+    """The operator's file, and the tool that applies it."""
+
+    def __init__(self, tool):
+        self.tool = tool
+        self.file = WORK / {"helm": "mine.yaml", "kustomize": "mine/kustomization.yaml"}[tool]
+
+    def apply(self, text):
+        self.file.parent.mkdir(exist_ok=True)
+        self.file.write_text(text)
+        page(f"{self.tool} apply")
+
+    def scale(self, count):
+        self.apply(re.sub(r"(replicas|count): \d", rf"\1: {count}", self.file.read_text()))
+        await_nodes(count)
+
+
+def start_pod(name, container):
+    """Starts a pod of the namespace shop, on the machine without nodes."""
+    container |= {"name": name, "volumeMounts": [{"name": "broker", "mountPath": "/broker"}]}
+    shell(
+        f"kubectl -n shop apply -f - && kubectl -n shop wait --for condition=Ready pod/{name} --timeout 2m",
+        f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\nspec:\n  nodeName: m6\n  restartPolicy: Never\n"
+        f"  terminationGracePeriodSeconds: 1\n  containers: [{json.dumps(container)}]\n  volumes:\n  -\n{textwrap.indent(PAGE['volume'], '    ')}",
+    )
+
+
+def start_application():
+    shell("kubectl create namespace shop")
+    page("admit")
+    start_pod("application", {"image": "localhost/application:1", "args": ["application", "broker.raftbroker.svc.cluster.local:8443"]})
+    wait_until("the application has published", lambda: report()["published"] > 100)
+
+
+def report():
+    """Returns what the application has noticed since the last call."""
+    address = shell("kubectl -n shop get pod application -o jsonpath='{.status.podIP}'")
+    with urllib.request.urlopen(f"http://{address}:8080", timeout=PATIENCE_SECONDS) as answer:
+        noticed = json.load(answer)
+    require(not noticed["problems"], "\n".join((noticed["problems"] or [])[:10]))
+    return noticed
+
+
+def install(installation):
+    page("namespace")
+    page("certificates")
+    installation.apply(PAGE[f"{installation.tool} file"])
+    require("hello" in page("try"), "the message was not fetched")
+    if installation.tool == "helm":
+        shell("helm -n raftbroker test broker --logs")
+    start_application()
+    page("key")
+    require("hello" in page("forward"), "the message was not fetched through the forwarded port")
+
+
+def restart(_):
+    running = containers()
+    page("restart")
+    await_nodes(3)
+    require(not containers() & running, "a container has not restarted")
+    for pod in pods():
+        log = shell(f"kubectl -n raftbroker logs {pod} -c broker; kubectl -n raftbroker logs {pod} -c envoy")
+        require('"ERROR"' not in log and "\\tat " not in log, f"the log of {pod} has errors or stack traces")
+        require('"grpc_status":"OK"' not in log, f"the Envoy of {pod} logs successful calls")
+
+
+def crash_loop(_):
+    pod, machine = busiest_node()
+
+    def node():
+        return pods()[pod]["status"]["containerStatuses"][0]
+
+    for crashes in range(node()["restartCount"], node()["restartCount"] + 3):
+        running = wait_until("the node runs", lambda: (now := node())["restartCount"] == crashes and "running" in now["state"] and now)
+        shell(f"machine run {machine} ctr --namespace k8s.io tasks kill --signal KILL {running['containerID'].split('//')[1]}")
+    wait_until("Kubernetes has restarted the node", lambda: node()["restartCount"] > crashes)
+    await_nodes(3)
+
+
+def lost_volume(_):
+    pod, machine = busiest_node()
+    volume = get(f"persistentvolumeclaim data-{pod}")["spec"]["volumeName"]
+    shell("rm -rf " + get(f"persistentvolume {volume}")["spec"]["local"]["path"] + "/* || true")  # the node still creates files
+    page("replace volume", pod=pod)
+    await_nodes(3)
+    require(get(f"persistentvolumeclaim data-{pod}")["spec"]["volumeName"] != volume, f"{pod} still has its volume on {machine}")
+
+
+def grow_and_shrink(installation):
+    installation.scale(5)
+    wait_until("each node has one or two of the nine replicas", lambda: sorted(replicas_of_members().values()) == [1, 2, 2, 2, 2])
+    for count in (4, 3):
+        page("remove", pod=f"broker-{count}")
+        installation.scale(count)
+        page("delete volume", pod=f"broker-{count}")
+    require(": 3 members" in await_nodes(3), "removed nodes still count as members")
+    require(list(replicas_of_members().values()) == [3, 3, 3], "a node lacks a replica")
+
+
+def renewal(_):
+    await_renewal(lambda: page("certificates"))
+
+
+def full_load(_):
+    running = containers()
+    start_pod("load", {"image": pods()["broker-0"]["spec"]["containers"][0]["image"], "command": ["sleep", "infinity"]})
+    brokerctl("permissions grant kubernetes.kubernetes.io.namespace:shop fetch,administer '>'")
+    bench = "kubectl -n shop exec load -- brokerctl --server broker.raftbroker:8443 --tls-ca /broker/ca.crt --token-file /broker/token bench"
+    for load in ("publish --body 256 --subjects 1000 --clients 3", "publish --body 65536 --subjects 10 --clients 3", "fanout"):
+        shell(f"{bench} {load} --warm-up 0s --duration 20s")
+    shell("kubectl -n shop delete pod load")
+    require(containers() == running, "a container has restarted; was it out of memory?")
+
+
+def lost_machine(_):
+    pod, machine = busiest_node()
+    shell(f"machine cut-power {machine}")
+    shell(f"kubectl wait --for condition=Ready=Unknown node/{machine} --timeout 3m")
+    page("replace machine", pod=pod, machine=machine)
+    await_nodes(3)
+    require(pods()[pod]["spec"]["nodeName"] != machine, f"{pod} is still on {machine}")
+
+
+def reinstall(installation):
+    """The cluster is back with its messages. The application cannot publish meanwhile, so a new one follows."""
+    shell("kubectl delete namespace shop")
+    page(f"{installation.tool} uninstall")
+    wait_until("the pods are gone", lambda: not pods())
+    installation.apply(installation.file.read_text())
+    await_nodes(3)
+    require(brokerctl("fetch greetings 1").strip() == "hello", "the first message is lost")
+
+
+def start_databases():
+    """Starts Cassandra and PostgreSQL beside the control plane, and gives them the Services that the page names."""
+    java = f"java -cp '{ROOT}/testing/servers/target/classes:{ROOT}/testing/servers/target/lib/*' org.raftbroker.localservers"
+    shell(f"{java}.LocalPostgres --dir $STATE/postgres --port 5432 && {java}.LocalCassandra --dir $STATE/cassandra --detach")
+    shell("kubectl create namespace databases && sysctl --write net.ipv4.conf.hub.route_localnet=1")
+    for name, port in (("cassandra", 9042), ("postgres", 5432)):
+        # They accept connections only from and to 127.0.0.1.
+        shell(f"iptables -t nat -A PREROUTING -p tcp -d {HUB} --dport {port} -j DNAT --to-destination 127.0.0.1")
+        shell(f"iptables -t nat -A INPUT -p tcp --dport {port} -j SNAT --to-source 127.0.0.1")
+        shell(
+            "kubectl -n databases apply -f -",
+            f"apiVersion: v1\nkind: Service\nmetadata: {{name: {name}}}\nspec: {{ports: [{{port: {port}}}]}}\n---\n"
+            f"apiVersion: discovery.k8s.io/v1\nkind: EndpointSlice\naddressType: IPv4\nendpoints: [{{addresses: [{HUB}]}}]\n"
+            f"metadata: {{name: {name}, labels: {{kubernetes.io/service-name: {name}}}}}\nports: [{{name: '', port: {port}}}]\n",
+        )
+
+
+def metrics(pod):
+    """Returns a node's metrics, with the credentials that the PodMonitor names."""
+    secret = "kubectl -n raftbroker get secret broker-metrics -o 'jsonpath={.data.token}' | base64 --decode"
+    address = f"localhost:9391:{pod['status']['podIP']}"
+    return shell(f'curl --fail --cacert ca.crt --resolve {address} -H "Authorization: Bearer $({secret})" https://localhost:9391/metrics')
+
+
+def production(installation):
+    shell("kubectl delete namespace raftbroker shop --ignore-not-found")
+    start_databases()
+    page("namespace")
+    page("passwords", password="raftbroker")
+    installation.apply(PAGE[f"{installation.tool} production file"])
+    start_application()
+    page("monitoring")
+    page("key")
+    port = get("service broker-external")["spec"]["ports"][0]["nodePort"]
+    outside = f"--connect-to broker:8443:{pods()['broker-0']['status']['hostIP']}:{port} https://broker:8443/broker.Broker/Fetch"
+    shell(f"""curl --fail --cacert ca.crt -H "Authorization: Bearer $(<me.token)" --json '{{"subject": "orders.0", "id": 1}}' {outside}""")
+    backlog = re.search(r"(\w+)\{job=", PAGE["keda"])[1]
+    require(any(re.search(backlog + r'\{group="billing",shard=', metrics(pod)) for pod in pods().values()), f"no node has {backlog}")
+    # From now on, the application's new clients read the first messages from Cassandra.
+    wait_until("messages are archived", lambda: re.search(r"^broker_archived_index\S* [1-9]\d\d", metrics(pods()["broker-0"]), re.MULTILINE))
+
+
+def cert_manager_renewal(_):
+    # A changed request makes cert-manager issue at once, as it does before an expiry.
+    patch = """kubectl -n raftbroker patch certificate broker-nodes broker-proxy --type merge --patch '{"spec": {"duration": "2000h"}}'"""
+    await_renewal(lambda: shell(patch))
+
+
+STEPS = [install, restart, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine, reinstall]
+STEPS += [production, cert_manager_renewal, restart]
+
+
+def main(tool, *names):
+    by_name = {step.__name__: step for step in STEPS}
+    if not set(names) <= set(by_name):
+        sys.exit(f"the steps are {', '.join(by_name)}; begin with install or production")
+    WORK.mkdir(exist_ok=True)
+    shell(f"cp -r {ROOT}/deploy .")
+    installation = Installation(tool)
+    status = 0
+    for step in [by_name[name] for name in names] or STEPS:
+        began = time.monotonic()
+        try:
+            step(installation)
+            noticed = None if step is reinstall else report()
+        except Failure as e:
+            print(f"FAILED: {tool} {step.__name__}\n{textwrap.indent(str(e), '  | ')}\n  | the logs are in {LOGS}")
+            return 1
+        summary, longest = f"{tool} {step.__name__}, {time.monotonic() - began:.0f} s", 0
+        if noticed:
+            longest = max(noticed["publish"], noticed["delivery"], noticed["work"])
+            summary += ": {published} messages, longest publish {publish:.1f} s, delivery {delivery:.1f} s, work {work:.1f} s".format(**noticed)
+        status |= longest > PAUSE_SECONDS
+        print(f"{'FAILED' if longest > PAUSE_SECONDS else 'passed'}: {summary}", flush=True)
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
