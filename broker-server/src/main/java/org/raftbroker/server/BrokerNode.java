@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.Groups;
@@ -78,6 +79,7 @@ public final class BrokerNode {
   private static final Logger log = LoggerFactory.getLogger(BrokerNode.class);
 
   private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
+  private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
 
   private static final Set<ReplicaStatus.Role> VOTING =
       Set.of(ReplicaStatus.Role.LEADER, ReplicaStatus.Role.FOLLOWER, ReplicaStatus.Role.CANDIDATE);
@@ -347,9 +349,11 @@ public final class BrokerNode {
         .log("node started");
   }
 
-  private void checkReadiness() {
+  private synchronized boolean checkReadiness() {
     catchUp.check();
-    grpc.serving(readiness().ready());
+    boolean ready = readiness().ready();
+    grpc.serving(ready);
+    return ready;
   }
 
   /**
@@ -362,8 +366,25 @@ public final class BrokerNode {
             && !VOTING.contains(shard.status().role()));
   }
 
-  boolean isReady() {
-    return readiness().ready();
+  /**
+   * Waits until the started node is ready. Meanwhile it repeats the steps of the start without
+   * their usual pauses, which add up to a second. Only for a single node: it would flood others
+   * with calls.
+   */
+  void hurryUntilReady() throws InterruptedException {
+    CountDownLatch ready = new CountDownLatch(1);
+    Scheduler.Timer steps =
+        upkeep.every(
+            Duration.ZERO,
+            HURRIED_PERIOD,
+            () -> {
+              controlPlane.step();
+              if (checkReadiness()) {
+                ready.countDown();
+              }
+            });
+    ready.await();
+    steps.cancel();
   }
 
   /** Returns whether clients should use this node. Any thread; does not block. */

@@ -13,7 +13,7 @@ import org.raftbroker.raft.Shards;
  * rolling restart must not continue with the next node, because that node may be needed for a
  * majority.
  *
- * <p>One thread calls {@link #check()}; any thread may call the rest.
+ * <p>One thread at a time calls {@link #check()}; any thread may call the rest.
  */
 final class CatchUp {
   private final Set<Shard> behind = ConcurrentHashMap.newKeySet();

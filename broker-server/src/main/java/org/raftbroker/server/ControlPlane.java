@@ -158,6 +158,12 @@ final class ControlPlane implements AutoCloseable {
     placement.start(upkeep);
   }
 
+  /** Does now what the timers of {@link #start} would do next. May block. */
+  void step() {
+    placement.reconcile();
+    join.step();
+  }
+
   MapEditor editor() {
     return editor;
   }

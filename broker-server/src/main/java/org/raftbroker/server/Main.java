@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -53,8 +52,6 @@ public final class Main implements Callable<Integer> {
 
   /** A stop that exceeds its timeouts by this is killed; acknowledged messages are on disk. */
   private static final long STOP_GRACE_SECONDS = 10;
-
-  private static final Duration READY_POLL = Duration.ofMillis(20);
 
   @Option(
       names = "--config",
@@ -137,9 +134,7 @@ public final class Main implements Callable<Integer> {
     Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, config), "stop"));
     started.complete(start(config));
     if (dev != null) {
-      while (!started.join().isReady()) {
-        Thread.sleep(READY_POLL.toMillis()); // readiness is computed, not announced
-      }
+      started.join().hurryUntilReady();
       System.out.println(dev.welcome(config.self()));
     }
     new CountDownLatch(1).await(); // the shutdown hook ends the process

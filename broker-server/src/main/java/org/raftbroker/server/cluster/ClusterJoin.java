@@ -25,8 +25,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Brings this node into the cluster. With an empty disk, it finds out whether the cluster is new or
- * exists. Then it enters the node, with its addresses and disk, into the cluster map. Runs on its
- * own thread; any thread may ask how far it is.
+ * exists. Then it enters the node, with its addresses and disk, into the cluster map. Takes one
+ * step at a time; any thread may ask how far it is.
  */
 public final class ClusterJoin {
   private static final Logger log = LoggerFactory.getLogger(ClusterJoin.class);
@@ -87,7 +87,8 @@ public final class ClusterJoin {
     return removed;
   }
 
-  private void step() {
+  /** Takes the next step now. Any thread; may block. */
+  public synchronized void step() {
     try {
       if (disk.isUndecided()) {
         decide();

@@ -67,7 +67,8 @@ public final class PlacementDriver {
     upkeep.every(PERIOD, PERIOD, this::reconcile);
   }
 
-  private void reconcile() {
+  /** Makes the next change now, if one is due. Any thread; may block. */
+  public synchronized void reconcile() {
     if (!leadsTheMap.getAsBoolean()) {
       settled.clear();
       return;
