@@ -23,6 +23,7 @@ import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.Certificate;
 import java.time.Duration;
@@ -43,6 +44,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
@@ -275,6 +278,41 @@ class SecuredPortsTest {
         .isEqualTo("NOT_PERMITTED");
     assertThat(Refusal.of(() -> forApiServer.publish("pods.billing", "a")).reason())
         .isEqualTo("CREDENTIAL_INVALID");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"token", "token-file", "certificate"})
+  void aSpringApplicationGetsInWithItsProperties(String credential) throws Exception {
+    ClientProgram.build("spring");
+    String group = "spring-" + credential;
+    String key = cluster.key(group, Action.ADMINISTER, Action.CONSUME, Action.PUBLISH);
+    String bundle = "--spring.ssl.bundle.pem.broker.";
+    List<String> properties =
+        new ArrayList<>(
+            List.of(
+                "--group=" + group,
+                "--raftbroker.addresses=" + cluster.address(2),
+                "--raftbroker.ssl-bundle=broker",
+                bundle + "truststore.certificate=" + cluster.certs.resolve("ca.crt")));
+    switch (credential) {
+      case "token" -> properties.add("--raftbroker.token=" + key);
+      case "token-file" ->
+          properties.add(
+              "--raftbroker.token-file=" + Files.writeString(directory.resolve(group), key + "\n"));
+      default -> {
+        X509Bundle own = ofClient("spiffe://shop/spring");
+        cluster.grant("cert:spiffe://shop/spring", group + ".>", Action.ADMINISTER, Action.CONSUME);
+        properties.add(bundle + "keystore.certificate=" + own.getCertificatePEM());
+        properties.add(bundle + "keystore.private-key=" + own.getPrivateKeyPEM());
+      }
+    }
+
+    try (var application = ClientProgram.start("spring", properties.toArray(String[]::new))) {
+      SpringBootTest.awaitState(application, "UP 0");
+      cluster.client(key).publish(group + ".1", "{\"millis\": 0}");
+
+      SpringBootTest.awaitState(application, "UP 1");
+    }
   }
 
   @Test

@@ -92,7 +92,8 @@ class SpringBootTest {
     return application;
   }
 
-  private static void awaitState(ClientProgram application, String state) {
+  /** Waits until the application reports this health and this number of finished jobs. */
+  static void awaitState(ClientProgram application, String state) {
     await()
         .atMost(BOUND)
         .pollInterval(Duration.ofMillis(500))
