@@ -1,0 +1,79 @@
+package org.raftbroker.systemtests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Runs the {@linkplain Example examples} of the tutorial and the guides as they are written. */
+@Tag("system")
+@Tag("slow")
+@ResourceLock(FixedPorts.LOCK)
+class ExamplesTest {
+  /** These pages share the tutorial's first node, so each needs its own subjects and groups. */
+  private static final List<String> GUIDES = List.of("groups.md", "operations.md", "console.md");
+
+  private static final String NODE = "bin/broker-server --dev";
+  private static final String CLUSTER = "## Kill a node of a cluster";
+
+  /** Stands in for the root of the repository, so that a user's own ./data is not touched. */
+  @TempDir Path directory;
+
+  @BeforeEach
+  void linkThePrograms() throws IOException {
+    FixedPorts.requireOrSkip();
+    for (String name : List.of("bin", "broker-cli")) {
+      Files.createSymbolicLink(directory.resolve(name), Repository.ROOT.resolve(name));
+    }
+  }
+
+  @Test
+  void theExamplesForOneNodePrintWhatThePagesShow() throws Exception {
+    Program.requireOrSkip("apt-get install curl", "curl");
+    String tutorial = page("tutorial.md");
+    assertThat(Example.code("sh", tutorial)).contains(NODE);
+    Files.writeString(directory.resolve("Mailer.java"), Example.code("java", tutorial));
+
+    try (Shell node = Shell.start(NODE)) {
+      await()
+          .atMost(Duration.ofMinutes(2))
+          .untilAsserted(() -> assertThat(node.printed()).contains("RaftBroker is ready"));
+
+      check(tutorial.substring(0, tutorial.indexOf(CLUSTER)));
+      for (String guide : GUIDES) {
+        check(page(guide));
+      }
+    }
+  }
+
+  @Test
+  void theClusterOfTheTutorialSurvivesAKilledNode() throws Exception {
+    String tutorial = page("tutorial.md");
+
+    try {
+      check(tutorial.substring(tutorial.indexOf(CLUSTER)));
+      assertThat(directory.resolve("data")).doesNotExist();
+    } finally {
+      Shell.run("bin/brokerctl dev down --dir '" + directory.resolve("data") + "'");
+    }
+  }
+
+  private void check(String text) throws IOException, InterruptedException {
+    for (Example example : Example.allIn(text)) {
+      example.check(directory);
+    }
+  }
+
+  private static String page(String name) throws IOException {
+    return Files.readString(Repository.ROOT.resolve("docs").resolve(name));
+  }
+}
