@@ -558,6 +558,15 @@ def problems_of(*command):
         return [str(e)]
 
 
+def versions():
+    """The chart has the project's version, which is also the default tag of the image."""
+    project = re.search(r"^  <version>(.*)</version>", (ROOT / "pom.xml").read_text(), re.MULTILINE)[1]
+    of_chart = yaml.safe_load((ROOT / "deploy" / "Chart.yaml").read_text())
+    for key in ("version", "appVersion"):
+        if of_chart[key] != project:
+            yield f"{key} is {of_chart[key]} in Chart.yaml, but pom.xml has {project}"
+
+
 def wrong_values():
     """The chart refuses values that it does not know, or with which the cluster would not start."""
     for values in ("replica: 5", "replicas: 2", "settings: {cluster: {shards: 0}}", "envoy: {files: {limit.yaml: a}}", "storage: {size: 20}"):
@@ -687,6 +696,7 @@ def main():
         namespace = yaml.safe_load((ROOT / "deploy" / "namespace.yaml").read_text())
         report("deploy/namespace.yaml is valid", list(schemas(Manifests([namespace]))))
         report("Helm's lint accepts the chart", problems_of("helm", "lint", "--strict", ROOT / "deploy"))
+        report("the chart has the project's version", list(versions()))
         report("the chart refuses wrong values", list(wrong_values()))
         report("deploy/kustomize is up to date", problems_of(ROOT / "deploy" / "kustomize" / "render", "--check"))
         for name, manifests_of in variants().items():

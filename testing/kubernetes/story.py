@@ -19,6 +19,8 @@ WORK = Path(os.environ["STATE"]) / "operator"
 
 # The longest that a message may take to be acknowledged, delivered or worked.
 PAUSE_SECONDS = 10
+# The same for a quiet stream whose machine has lost power. Only gRPC's keepalive notices that, after 13 s at the earliest.
+SILENT_STREAM_SECONDS = 20
 # The longest that a command or a wait may take.
 PATIENCE_SECONDS = 420
 
@@ -247,6 +249,11 @@ def full_load(_):
         shell(f"{bench} {load} --warm-up 0s --duration 20s")
     shell("kubectl -n shop delete pod load")
     require(containers() == running, "a container has restarted; was it out of memory?")
+    for pod in pods():
+        limit, status = shell(f"kubectl -n raftbroker exec {pod} -- cat /sys/fs/cgroup/memory/memory.limit_in_bytes /proc/1/status").split("\n", 1)
+        require(int(limit) == 768 << 20, f"{pod} has a limit of {limit} bytes")
+        peak = int(re.search(r"VmHWM:\s*(\d+) kB", status)[1]) >> 10
+        print(f"  | {pod} has used at most {peak} of 768 MiB")
 
 
 def lost_machine(_):
@@ -336,12 +343,13 @@ def main(tool, *names):
         except Failure as e:
             print(f"FAILED: {tool} {step.__name__}\n{textwrap.indent(str(e), '  | ')}\n  | the logs are in {LOGS}")
             return 1
-        summary, longest = f"{tool} {step.__name__}, {time.monotonic() - began:.0f} s", 0
+        summary, too_slow = f"{tool} {step.__name__}, {time.monotonic() - began:.0f} s", False
         if noticed:
-            longest = max(noticed["publish"], noticed["delivery"], noticed["work"])
+            of_streams = SILENT_STREAM_SECONDS if step is lost_machine else PAUSE_SECONDS
+            too_slow = noticed["publish"] > PAUSE_SECONDS or max(noticed["delivery"], noticed["work"]) > of_streams
             summary += ": {published} messages, longest publish {publish:.1f} s, delivery {delivery:.1f} s, work {work:.1f} s".format(**noticed)
-        status |= longest > PAUSE_SECONDS
-        print(f"{'FAILED' if longest > PAUSE_SECONDS else 'passed'}: {summary}", flush=True)
+        status |= too_slow
+        print(f"{'FAILED' if too_slow else 'passed'}: {summary}", flush=True)
     return status
 
 

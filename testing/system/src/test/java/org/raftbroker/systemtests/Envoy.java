@@ -36,7 +36,8 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 
 /**
  * A real Envoy on this machine with the configuration of {@code deploy/envoy}. Only the addresses,
- * the directories and the limits differ, all calls are logged, and clients may use certificates. One thread.
+ * the directories and the limits differ, all calls are logged, and clients may use certificates.
+ * One thread.
  */
 final class Envoy implements AutoCloseable {
   /** The limit of publishes, as written in limits.yaml. */
@@ -339,7 +340,8 @@ final class Envoy implements AutoCloseable {
     private static Call parse(String line) {
       return new Call(
           Instant.parse(value(line, "time")),
-          value(line, "method"), value(line, "client"),
+          value(line, "method"),
+          value(line, "client"),
           value(line, "certificate"),
           value(line, "grpc_status"));
     }

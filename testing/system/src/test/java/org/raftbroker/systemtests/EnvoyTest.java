@@ -327,7 +327,8 @@ class EnvoyTest {
 
   /** In the past, clients kept their connection for ever, so a new node got none of them. */
   @Test
-  void anOldConnectionIsReplacedWhileItsSubscriptionContinues(LocalCluster cluster) throws Exception {
+  void anOldConnectionIsReplacedWhileItsSubscriptionContinues(LocalCluster cluster)
+      throws Exception {
     var shortLife = Map.of("max_connection_duration: 1800s", "max_connection_duration: 1s");
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, shortLife);
         BrokerClient client =
