@@ -2,7 +2,9 @@ package org.raftbroker.spring;
 
 import com.google.protobuf.ByteString;
 import java.lang.reflect.Type;
-import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.exc.MismatchedInputException;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Converts between objects and bodies: bytes and text as they are, everything else as JSON. */
@@ -15,11 +17,20 @@ record Bodies(JsonMapper json) {
         value instanceof byte[] bytes ? bytes : json.writeValueAsBytes(value));
   }
 
-  @Nullable Object read(ByteString body, Type type) {
+  /** Fails with a {@code JacksonException} if the body does not fit; JSON's null never does. */
+  Object read(ByteString body, Type type) {
     if (type.equals(String.class)) {
       return body.toStringUtf8();
     }
     byte[] bytes = body.toByteArray();
-    return type.equals(byte[].class) ? bytes : json.readValue(bytes, json.constructType(type));
+    if (type.equals(byte[].class)) {
+      return bytes;
+    }
+    JavaType wanted = json.constructType(type);
+    Object value = json.readValue(bytes, wanted);
+    if (value == null) {
+      throw MismatchedInputException.from((JsonParser) null, wanted, "it is null");
+    }
+    return value;
   }
 }

@@ -1,11 +1,11 @@
 package org.raftbroker.spring;
 
-import java.lang.System.Logger.Level;
 import java.lang.reflect.Method;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.raftbroker.client.BrokerClient;
@@ -21,20 +21,22 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.core.log.LogAccessor;
 
 /**
  * Runs a worker for each {@link BrokerListener}. They start after all beans, and drain before any
  * bean is destroyed.
  */
 final class Listeners implements SmartLifecycle {
-  private static final System.Logger log = System.getLogger(Listeners.class.getName());
+  // Not the logger of the JDK, which loses its handlers when the process begins to end.
+  private static final LogAccessor log = new LogAccessor(Listeners.class);
 
   private final ConfigurableListableBeanFactory beans;
   private final BrokerClient client;
   private final Bodies bodies;
   private final Duration drainTimeout;
   private final Meters meters;
-  private final List<Worker> workers = new ArrayList<>();
+  private final Map<Worker, Thread> watcherByWorker = new LinkedHashMap<>();
   private final Map<String, String> failureByGroup = new ConcurrentHashMap<>();
   private volatile boolean isRunning;
 
@@ -77,7 +79,7 @@ final class Listeners implements SmartLifecycle {
       return MethodIntrospector.selectMethods(type, annotation);
     } catch (IllegalStateException e) {
       // A bean of a library may have methods for classes that are not on the class path.
-      log.log(Level.DEBUG, "cannot search " + type + " for listeners", e);
+      log.debug(e, "cannot search " + type + " for listeners");
       return Map.of();
     }
   }
@@ -88,25 +90,45 @@ final class Listeners implements SmartLifecycle {
         meters.timed(group, new ListenerMethod(beans.getBean(bean), method, bodies));
     WorkerOptions options =
         WorkerOptions.of(group)
-            .withConcurrency(Integer.parseInt(resolve(listener.concurrency())))
+            .withConcurrency(concurrency(method, listener))
             .withDrainTimeout(drainTimeout)
             .withoutShutdownHook();
     List<String> subjects = Stream.of(listener.subjects()).map(this::resolve).toList();
     if (!subjects.isEmpty()) {
+      createGroup(group, subjects);
+    }
+    try {
+      Worker worker = client.consume(options, handler);
+      Thread watcher = new Thread(() -> watch(group, worker), "raftbroker-listener-" + group);
+      watcher.setDaemon(false); // keeps an application without a web server alive
+      watcher.start();
+      watcherByWorker.put(worker, watcher);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException("interrupted while " + method + " started", e);
+    }
+  }
+
+  private int concurrency(Method method, BrokerListener listener) {
+    String text = resolve(listener.concurrency());
+    if (!text.matches("[1-9][0-9]{0,8}")) {
+      throw new IllegalArgumentException(
+          "the concurrency of %s is \"%s\"; it must be a number from 1".formatted(method, text));
+    }
+    return Integer.parseInt(text);
+  }
+
+  private void createGroup(String group, List<String> subjects) {
+    log.info("creating the group " + group + ", unless it exists");
+    try {
       client
           .groups()
           .create(group, GroupSettings.newBuilder().addAllSubjects(subjects).build())
           .join();
-    }
-    try {
-      Worker worker = client.consume(options, handler);
-      workers.add(worker);
-      Thread watcher = new Thread(() -> watch(group, worker), "raftbroker-listener-" + group);
-      watcher.setDaemon(false); // keeps an application without a web server alive
-      watcher.start();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IllegalStateException("interrupted while " + method + " started", e);
+    } catch (CompletionException e) {
+      throw new IllegalStateException(
+          "cannot create the group %s at raftbroker.addresses: %s".formatted(group, e.getCause()),
+          e.getCause());
     }
   }
 
@@ -119,7 +141,7 @@ final class Listeners implements SmartLifecycle {
       worker.await();
     } catch (BrokerClientException e) {
       failureByGroup.put(group, String.valueOf(e.getMessage()));
-      log.log(Level.ERROR, "the listener of " + group + " has ended: " + e.getMessage());
+      log.error("the listener of " + group + " has ended: " + e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -132,9 +154,16 @@ final class Listeners implements SmartLifecycle {
 
   @Override
   public synchronized void stop() {
-    workers.forEach(Worker::drain);
-    workers.forEach(Worker::close);
-    workers.clear();
+    watcherByWorker.keySet().forEach(Worker::drain);
+    watcherByWorker.keySet().forEach(Worker::close);
+    try {
+      for (Thread watcher : watcherByWorker.values()) {
+        watcher.join(); // it logs a drain that has timed out, and the process is about to end
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    watcherByWorker.clear();
     isRunning = false;
   }
 

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -67,16 +68,34 @@ class SpringBootTest {
   }
 
   @Test
+  void aListenerThatOutlastsTheDrainIsLogged(LocalCluster cluster) throws InterruptedException {
+    try (BrokerClient admin = BrokerClient.connect(address(cluster));
+        ClientProgram application =
+            start(cluster, "spring-late", "--raftbroker.drain-timeout=1s")) {
+      cluster.client(1).publish("spring-late.1", "{\"millis\": 600000}");
+      await().atMost(BOUND).until(() -> !application.printed("started").isEmpty());
+
+      application.terminate();
+
+      application.awaitEnd(BOUND);
+      assertThat(application.printed())
+          .anyMatch(line -> line.contains("listener of spring-late has ended"));
+      admin.groups().delete("spring-late").join();
+    }
+  }
+
+  @Test
   void aBodyThatDoesNotFitIsADeadLetterAndHealthShowsAnEndedListener(LocalCluster cluster) {
     try (BrokerClient admin = BrokerClient.connect(address(cluster));
         ClientProgram application = start(cluster, "spring-health")) {
       cluster.client(1).publish("spring-health.1", "no JSON");
+      cluster.client(1).publish("spring-health.1", "null");
       cluster.client(1).publish("spring-health.1", "{\"millis\": 0}");
 
       awaitState(application, "UP 1");
       assertThat(admin.groups().deadLetters("spring-health"))
           .extracting(DeadLetter::getId, DeadLetter::getAttempts)
-          .containsExactly(tuple(1L, 1));
+          .containsExactly(tuple(1L, 1), tuple(2L, 1));
 
       admin.groups().delete("spring-health").join();
 
@@ -84,10 +103,12 @@ class SpringBootTest {
     }
   }
 
-  private static ClientProgram start(LocalCluster cluster, String group) {
+  private static ClientProgram start(LocalCluster cluster, String group, String... options) {
+    Stream<String> usual =
+        Stream.of("--raftbroker.addresses=" + address(cluster), "--group=" + group);
     ClientProgram application =
         ClientProgram.start(
-            "spring", "--raftbroker.addresses=" + address(cluster), "--group=" + group);
+            "spring", Stream.concat(usual, Stream.of(options)).toArray(String[]::new));
     awaitState(application, "UP 0");
     return application;
   }
