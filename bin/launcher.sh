@@ -17,6 +17,17 @@ is_current() { # FILE
   for jar in "$lib" "$lib"/*.jar; do [ "$1" -nt "$jar" ] || return 1; done
 }
 
+# Succeeds if these options, or the variables that Java itself reads, choose a garbage collector. Java refuses to start with two.
+chooses_collector() { # OPTIONS
+  [[ " $1 ${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${_JAVA_OPTIONS:-}" =~ \ -XX:\+Use[A-Za-z1]+GC(\ |$) ]]
+}
+
+# Java decodes its arguments with the encoding of the locale. The C locale would turn an umlaut into a question mark.
+case ${LC_ALL:-${LC_CTYPE:-${LANG:-}}} in
+  *[uU][tT][fF]8* | *[uU][tT][fF]-8*) ;;
+  *) export LC_ALL=C.UTF-8 ;;
+esac
+
 if [ -n "${JAVA_HOME:-}" ]; then
   java=$JAVA_HOME/bin/java
   [ -x "$java" ] || fail "JAVA_HOME is $JAVA_HOME, which has no bin/java; set it to a Java 17 or newer"

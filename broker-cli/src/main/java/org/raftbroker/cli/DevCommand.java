@@ -65,7 +65,7 @@ final class DevCommand {
     try {
       Path launcher = launcher();
       LocalCluster cluster = new LocalCluster(directory);
-      configure(cluster, secure, settings == null ? "" : Files.readString(settings));
+      configure(cluster, secure, settings == null ? "" : read(settings));
       List<LocalNode> started =
           cluster.start(launcher, recover ? List.of("--recover-from-archive") : List.of());
       parent.terminal.note(
@@ -88,6 +88,14 @@ final class DevCommand {
     }
   }
 
+  private static String read(Path settings) {
+    try {
+      return Files.readString(settings);
+    } catch (IOException e) {
+      throw Failure.usage("cannot read --settings %s (%s)".formatted(settings, e));
+    }
+  }
+
   private static Path launcher() {
     String launcher = System.getProperty(LAUNCHER_PROPERTY, "");
     if (launcher.isEmpty() || !Files.isExecutable(Path.of(launcher))) {
@@ -103,13 +111,10 @@ final class DevCommand {
           directory + " has a cluster without security; delete it with 'dev down --delete'");
     }
     for (LocalNode node : cluster.nodes()) {
-      if (Files.exists(node.config()) && !Files.readString(node.config()).contains(sections)) {
-        throw Failure.usage(
-            "--settings only apply to a new cluster; edit %s, or use 'dev down --delete'"
-                .formatted(node.config()));
-      }
+      node.requireUsable(sections);
     }
     if (secure || cluster.isSecured()) { // renews the certificates of an existing cluster
+      cluster.secure();
       List<String> certs = new ArrayList<>(List.of("certs", cluster.certificates().toString()));
       certs.add("--cluster=" + LocalNode.CLUSTER_NAME);
       cluster.nodes().forEach(node -> certs.add("--node=" + node.id()));

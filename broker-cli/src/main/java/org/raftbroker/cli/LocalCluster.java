@@ -27,6 +27,9 @@ final class LocalCluster {
 
   private static final Duration POLL = Duration.ofMillis(100);
 
+  /** A file among the certificates, which tells them from those of a real cluster. */
+  private static final String OWN_CERTIFICATES = "brokerctl-dev.txt";
+
   private final Path directory;
   private final List<LocalNode> nodes;
 
@@ -53,11 +56,24 @@ final class LocalCluster {
   }
 
   boolean exists() {
-    return nodes.stream().anyMatch(node -> Files.exists(node.config()));
+    return nodes.stream().anyMatch(LocalNode::isConfigured);
   }
 
   boolean isSecured() {
-    return nodes.stream().allMatch(node -> Files.isDirectory(certificatesOf(node)));
+    return Files.exists(certificates().resolve(OWN_CERTIFICATES));
+  }
+
+  /** Makes the cluster a secured one, without touching the certificates of another cluster. */
+  void secure() throws IOException {
+    if (isSecured()) {
+      return;
+    }
+    if (Files.exists(certificates())) {
+      throw Failure.usage(certificates() + " was not made by brokerctl dev; choose another --dir");
+    }
+    Files.writeString(
+        Files.createDirectories(certificates()).resolve(OWN_CERTIFICATES),
+        "brokerctl dev renews and deletes these certificates.\n");
   }
 
   /** Writes the configurations that are missing, each with these further sections in YAML. */
@@ -169,8 +185,7 @@ final class LocalCluster {
   /** Deletes the files of the cluster, and its directory unless that has others. */
   void delete() throws IOException {
     Stream<Path> secrets = isSecured() ? Stream.of(certificates(), adminToken()) : Stream.empty();
-    Stream<Path> data =
-        nodes.stream().filter(node -> Files.exists(node.config())).map(LocalNode::directory);
+    Stream<Path> data = nodes.stream().filter(LocalNode::isConfigured).map(LocalNode::directory);
     for (Path path : Stream.concat(data, secrets).filter(Files::exists).toList()) {
       MoreFiles.deleteRecursively(path, RecursiveDeleteOption.ALLOW_INSECURE);
     }

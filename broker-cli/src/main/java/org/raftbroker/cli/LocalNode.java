@@ -28,6 +28,8 @@ import java.util.stream.Stream;
 record LocalNode(Path cluster, int number) {
   static final String CLUSTER_NAME = "local";
 
+  private static final String HEADER = "# brokerctl dev wrote this file";
+
   /** Three nodes share the machine, so each one gets the least memory. */
   private static final String MEMORY = "768MiB";
 
@@ -72,6 +74,38 @@ record LocalNode(Path cluster, int number) {
     return directory().resolve("broker.pid");
   }
 
+  /** Returns whether its configuration exists and is one of this program. */
+  boolean isConfigured() {
+    try {
+      return Files.exists(config()) && Files.readString(config()).startsWith(HEADER);
+    } catch (IOException e) {
+      throw LocalCluster.failure("cannot read %s (%s)".formatted(config(), e));
+    }
+  }
+
+  /**
+   * Refuses an existing configuration that this program could not use, or that would use the data
+   * of another directory, as that of a moved or copied cluster does.
+   */
+  void requireUsable(String sections) throws IOException {
+    if (!Files.exists(config())) {
+      return;
+    }
+    String text = Files.readString(config());
+    for (String needed : List.of(HEADER, "dataDir: " + quoted(directory()), grpc(), http())) {
+      if (!text.contains(needed)) {
+        throw Failure.usage(
+            "%s lacks \"%s\"; if it was moved, copied or edited, correct it, or choose another --dir"
+                .formatted(config(), needed));
+      }
+    }
+    if (!text.contains(sections)) {
+      throw Failure.usage(
+          "--settings only apply to a new cluster; edit %s, or use 'dev down --delete'"
+              .formatted(config()));
+    }
+  }
+
   /** Writes the configuration unless it exists, with further sections in YAML at its end. */
   void configure(String sections) throws IOException {
     if (Files.exists(config())) {
@@ -82,7 +116,8 @@ record LocalNode(Path cluster, int number) {
             + " gossip: 127.0.0.1:929%1$s}\n";
     String text =
         """
-        # brokerctl dev wrote this file and does not change it again. To apply your edits, restart the node.
+        %s and does not change it again. Keep this line, the ports and dataDir.
+        # To apply other edits, restart the node.
         cluster:
           name: %s
           members:
@@ -91,6 +126,7 @@ record LocalNode(Path cluster, int number) {
           dataDir: %s
         %s"""
             .formatted(
+                HEADER,
                 CLUSTER_NAME,
                 allIn(cluster).stream()
                     .map(node -> member.formatted(node.number))
@@ -150,7 +186,10 @@ record LocalNode(Path cluster, int number) {
     try {
       pid = Files.readString(pidFile()).strip();
     } catch (NoSuchFileException e) {
-      return Optional.empty();
+      String arguments = ".Main --config " + config();
+      return ProcessHandle.allProcesses()
+          .filter(process -> process.info().commandLine().orElse("").contains(arguments))
+          .findFirst();
     }
     return pid.matches("[0-9]{1,18}")
         ? ProcessHandle.of(Long.parseLong(pid)).filter(this::runsThisNode)

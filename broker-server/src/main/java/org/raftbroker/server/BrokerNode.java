@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.Groups;
@@ -367,11 +368,11 @@ public final class BrokerNode {
   }
 
   /**
-   * Waits until the started node is ready. Meanwhile it repeats the steps of the start without
-   * their usual pauses, which add up to a second. Only for a single node: it would flood others
-   * with calls.
+   * Waits until the started node is ready, at most so long. Meanwhile it repeats the steps of the
+   * start without their usual pauses, which add up to a second. Only for a single node: it would
+   * flood others with calls.
    */
-  void hurryUntilReady() throws InterruptedException {
+  Readiness hurry(Duration patience) throws InterruptedException {
     CountDownLatch ready = new CountDownLatch(1);
     Scheduler.Timer steps =
         upkeep.every(
@@ -383,8 +384,9 @@ public final class BrokerNode {
                 ready.countDown();
               }
             });
-    ready.await();
+    var unused = ready.await(patience.toNanos(), TimeUnit.NANOSECONDS);
     steps.cancel();
+    return readiness();
   }
 
   /** Returns whether clients should use this node. Any thread; does not block. */

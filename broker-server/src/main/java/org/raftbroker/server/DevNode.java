@@ -1,14 +1,14 @@
 package org.raftbroker.server;
 
-import com.google.common.io.MoreFiles;
-import com.google.common.io.RecursiveDeleteOption;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
+import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
@@ -21,6 +21,7 @@ import picocli.CommandLine.TypeConversionException;
 final class DevNode {
   private static final int DEFAULT_PORT = 9091;
   private static final int MAX_PORT = 65_535;
+  private static final String HEADER = "# broker-server --dev writes this file at each start.\n";
 
   @Option(
       names = "--dev",
@@ -55,17 +56,20 @@ final class DevNode {
       description = "The port for the console and metrics; 0 chooses a free one. Default: 9391.")
   int httpPort = 9391;
 
-  private @Nullable Path temporaryDirectory;
+  private @Nullable TemporaryDirectory temporary;
 
   /** Creates the directory, and returns the configuration file that it has written there. */
   Path prepare() throws IOException {
     Path directory = keptDirectory;
     if (directory == null) {
-      directory = Files.createTempDirectory("raftbroker-dev");
-      temporaryDirectory = directory;
+      temporary = TemporaryDirectory.createIn(Path.of(System.getProperty("java.io.tmpdir")));
+      directory = temporary.path();
     }
-    Files.createDirectories(directory);
-    return Files.writeString(directory.resolve("dev.yaml"), config(directory.toAbsolutePath()));
+    Path file = Files.createDirectories(directory).resolve("dev.yaml");
+    if (Files.exists(file) && !Files.readString(file).startsWith(HEADER)) {
+      throw new FileAlreadyExistsException(file.toString(), null, "it is not a file of --dev");
+    }
+    return Files.writeString(file, HEADER + config(directory.toAbsolutePath()));
   }
 
   private String config(Path directory) throws IOException {
@@ -76,7 +80,6 @@ final class DevNode {
       Address grpc = new Address(host, grpcPort == 0 ? forGrpc.getLocalPort() : grpcPort);
       Address http = new Address(host, httpPort == 0 ? forHttp.getLocalPort() : httpPort);
       return """
-          # broker-server --dev writes this file at each start.
           cluster:
             name: dev
             members:
@@ -106,7 +109,9 @@ final class DevNode {
   }
 
   /** Returns what a new user needs to know. Test fixtures read the address in the first line. */
-  String welcome(Member self) {
+  String welcome(NodeConfig config) {
+    Member self = config.self();
+    Path data = config.node().dataDir();
     String server =
         self.grpc().equals(new Address("127.0.0.1", DEFAULT_PORT))
             ? ""
@@ -121,17 +126,17 @@ final class DevNode {
         """
         .formatted(
             self.grpc(),
-            keptDirectory == null
+            temporary != null && data.startsWith(temporary.path())
                 ? " and deletes its messages; --data-dir keeps them"
-                : "; its messages stay in " + keptDirectory,
+                : "; its messages stay in " + data,
             server,
             self.http());
   }
 
   /** Deletes the data if it is temporary. The node must have stopped. */
   void cleanUp() throws IOException {
-    if (temporaryDirectory != null) {
-      MoreFiles.deleteRecursively(temporaryDirectory, RecursiveDeleteOption.ALLOW_INSECURE);
+    if (temporary != null) {
+      temporary.close();
     }
   }
 

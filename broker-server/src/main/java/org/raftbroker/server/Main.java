@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -12,6 +13,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.server.config.ConfigException;
 import org.raftbroker.server.config.NodeConfig;
+import org.raftbroker.server.config.ShutdownConfig;
+import org.raftbroker.server.http.Readiness;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.bridge.SLF4JBridgeHandler;
@@ -53,6 +56,9 @@ public final class Main implements Callable<Integer> {
   /** A stop that exceeds its timeouts by this is killed; acknowledged messages are on disk. */
   private static final long STOP_GRACE_SECONDS = 10;
 
+  /** How often a node for development says why it is not ready. */
+  private static final Duration READY_PATIENCE = Duration.ofSeconds(10);
+
   @Option(
       names = "--config",
       paramLabel = "FILE",
@@ -76,6 +82,11 @@ public final class Main implements Callable<Integer> {
   private @Nullable DevNode dev;
 
   @Spec private CommandSpec spec;
+
+  /** Completes when the node may be stopped; with null if there is none. */
+  private final CompletableFuture<@Nullable BrokerNode> started = new CompletableFuture<>();
+
+  private volatile Duration stopTimeout = ShutdownConfig.DEFAULT.timeout();
 
   public static void main(String[] args) {
     if (Runtime.getRuntime().availableProcessors() <= 2) {
@@ -114,6 +125,16 @@ public final class Main implements Callable<Integer> {
       throw new ParameterException(
           spec.commandLine(), "Give either --config=FILE, or --dev for one node without a file");
     }
+    // First, so that Ctrl-C at any moment deletes temporary data.
+    Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "stop"));
+    try {
+      return run();
+    } finally {
+      started.complete(null);
+    }
+  }
+
+  private int run() throws InterruptedException {
     NodeConfig config;
     try {
       Path file = dev == null ? requireNonNull(configFile) : dev.prepare();
@@ -130,15 +151,25 @@ public final class Main implements Callable<Integer> {
       return cleanUp(EXIT_FAILED);
     }
     config.warnings().forEach(warning -> log.atWarn().log(warning));
-    CompletableFuture<BrokerNode> started = new CompletableFuture<>();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, config), "stop"));
-    started.complete(start(config));
+    stopTimeout = config.shutdown().timeout();
+    BrokerNode node = start(config);
     if (dev != null) {
-      started.join().hurryUntilReady();
-      System.out.println(dev.welcome(config.self()));
+      awaitReady(node);
+      System.out.println(dev.welcome(config));
     }
+    started.complete(node);
     new CountDownLatch(1).await(); // the shutdown hook ends the process
     return 0;
+  }
+
+  private void awaitReady(BrokerNode node) throws InterruptedException {
+    for (Readiness now = node.hurry(READY_PATIENCE);
+        !now.ready();
+        now = node.hurry(READY_PATIENCE)) {
+      // Not earlier: Ratis logs errors if it is closed while it adds a group.
+      started.complete(node);
+      System.err.println("not ready yet: " + String.join("; ", now.reasons()));
+    }
   }
 
   private BrokerNode start(NodeConfig config) {
@@ -150,7 +181,7 @@ public final class Main implements Callable<Integer> {
       log.atError()
           .setCause(e instanceof IOException ? null : e)
           .log("cannot start: {}", e.getMessage());
-      if (dev != null && e instanceof IOException) {
+      if (dev != null && String.valueOf(e.getMessage()).contains(" in use")) {
         System.err.println(
             "To run a second node, give it another --port, --http-port and --data-dir.");
       }
@@ -173,7 +204,7 @@ public final class Main implements Callable<Integer> {
     }
   }
 
-  private void stop(CompletableFuture<BrokerNode> started, NodeConfig config) {
+  private void stop() {
     if (dev == null && !started.isDone()) {
       return; // a start may replay a long log, and survives being killed
     }
@@ -181,8 +212,7 @@ public final class Main implements Callable<Integer> {
         new Thread(
             () -> {
               try {
-                TimeUnit.SECONDS.sleep(
-                    config.shutdown().timeout().toSeconds() + STOP_GRACE_SECONDS);
+                TimeUnit.SECONDS.sleep(stopTimeout.toSeconds() + STOP_GRACE_SECONDS);
                 log.atError().log("stopping takes too long; killing the process");
                 Runtime.getRuntime().halt(EXIT_FAILED);
               } catch (InterruptedException e) {
@@ -192,9 +222,13 @@ public final class Main implements Callable<Integer> {
             "stop-watchdog");
     watchdog.setDaemon(true);
     watchdog.start();
+    BrokerNode node = started.join();
+    if (node == null) {
+      return;
+    }
     int code = EXIT_FAILED;
     try {
-      started.join().stop();
+      node.stop();
       code = 0;
     } catch (IOException | RuntimeException e) {
       log.atError().setCause(e).log("the node did not stop cleanly");

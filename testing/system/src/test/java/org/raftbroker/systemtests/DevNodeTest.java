@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.regex.Matcher;
@@ -24,8 +25,7 @@ class DevNodeTest {
 
   @Test
   void itServesWithoutAFileAndLeavesNothingBehind() throws Exception {
-    try (Shell node =
-        Shell.start("env BROKER_JAVA_OPTS=-Djava.io.tmpdir=" + directory + " " + DEV)) {
+    try (Shell node = Shell.start(withTemporaryFilesHere())) {
       assertThat(Shell.run(brokerctl(node) + "publish orders hello")).isEqualTo("1");
       assertThat(directory).isNotEmptyDirectory();
 
@@ -35,6 +35,68 @@ class DevNodeTest {
       assertThat(node.printed()).doesNotContain("\tat ", "WARN", "ERROR");
       assertThat(directory).isEmptyDirectory();
     }
+  }
+
+  @Test
+  void aStopDuringItsStartLeavesNothingBehind() throws Exception {
+    try (Shell node = Shell.start(withTemporaryFilesHere())) {
+      awaitDirectories(1);
+
+      node.terminate();
+
+      node.awaitSuccess();
+      assertThat(node.printed()).doesNotContain("\tat ");
+      assertThat(directory).isEmptyDirectory();
+    }
+  }
+
+  @Test
+  void itDeletesTheDataOfAKilledNodeButNotOfARunningOne() throws Exception {
+    Path ofKilled = Files.createDirectory(directory.resolve("raftbroker-dev1"));
+    Files.createFile(ofKilled.resolve("owner.lock"));
+
+    try (Shell running = Shell.start(withTemporaryFilesHere())) {
+      String brokerctl = brokerctl(running);
+      Shell.run(withTemporaryFilesHere() + " --show-config");
+
+      assertThat(ofKilled).doesNotExist();
+      awaitDirectories(1);
+      assertThat(Shell.run(brokerctl + "publish orders hello")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void itKeepsAnotherFileWithTheNameOfItsOwn() throws Exception {
+    Path file = Files.writeString(directory.resolve("dev.yaml"), "mine: true\n");
+
+    assertThat(Shell.succeeds(DEV + " --show-config --data-dir " + directory)).isFalse();
+
+    assertThat(file).hasContent("mine: true");
+  }
+
+  @Test
+  void bothProgramsAcceptTheCollectorOfTheEnvironment() throws Exception {
+    Shell.run("env JAVA_TOOL_OPTIONS=-XX:+UseParallelGC bin/broker-server --version");
+    Shell.run("env JDK_JAVA_OPTIONS=-XX:+UseParallelGC bin/brokerctl --version");
+  }
+
+  @Test
+  void aLocalClusterTouchesNoFilesOfAnotherOne() throws Exception {
+    String dev = "bin/brokerctl dev --dir " + directory;
+    Shell.run(
+        "bin/brokerctl certs %s/certs --cluster main --node n1 --node n2 --node n3"
+            .formatted(directory));
+    Path copied = Files.createDirectory(directory.resolve("n2")).resolve("broker.yaml");
+
+    assertThat(Shell.run("bash -c '! " + dev + " up --secure'"))
+        .contains("was not made by brokerctl dev");
+    Files.writeString(
+        copied, "# brokerctl dev wrote this file\nnode: {dataDir: '/elsewhere/n2'}\n");
+    assertThat(Shell.run("bash -c '! " + dev + " up'"))
+        .contains("if it was moved, copied or edited");
+    Shell.run(dev + " down --delete");
+
+    assertThat(directory.resolve("certs/authorities")).isNotEmptyDirectory();
   }
 
   @Test
@@ -62,6 +124,19 @@ class DevNodeTest {
     assertThat(printed)
         .contains("-XX:MaxHeapSize=" + (heapMib << 20), "-XX:+Use" + collector + "GC")
         .contains("store.blockCacheBytes = " + cache, "delivery.tailBytes = " + cache);
+  }
+
+  private String withTemporaryFilesHere() {
+    return "env BROKER_JAVA_OPTS=-Djava.io.tmpdir=" + directory + " " + DEV;
+  }
+
+  private void awaitDirectories(int count) {
+    await()
+        .atMost(Duration.ofMinutes(2))
+        .until(
+            () ->
+                directory.toFile().list((parent, name) -> name.startsWith("raftbroker-dev")).length
+                    == count);
   }
 
   /** Waits until the node is ready, and returns the beginning of a command for it. */

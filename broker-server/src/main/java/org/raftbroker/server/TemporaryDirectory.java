@@ -1,0 +1,64 @@
+package org.raftbroker.server;
+
+import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The directory of a node for development. Its process holds a lock on a file in it. If the process
+ * is killed, the next one finds the file unlocked, and deletes the directory.
+ */
+record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(TemporaryDirectory.class);
+
+  private static final String PREFIX = "raftbroker-dev";
+  private static final String LOCK = "owner.lock";
+
+  static TemporaryDirectory createIn(Path parent) throws IOException {
+    Path path = Files.createTempDirectory(parent.toAbsolutePath(), PREFIX);
+    // Under another name first, so that no other process finds it unlocked.
+    Path draft = Files.createFile(path.resolve(LOCK + ".new"));
+    FileChannel lock = FileChannel.open(draft, StandardOpenOption.WRITE);
+    var unused = lock.lock();
+    deleteAbandonedBeside(path);
+    Files.move(draft, path.resolve(LOCK));
+    return new TemporaryDirectory(path, lock);
+  }
+
+  private static void deleteAbandonedBeside(Path own) throws IOException {
+    try (DirectoryStream<Path> all = Files.newDirectoryStream(own.resolve(".."), PREFIX + "*")) {
+      for (Path other : all) {
+        try (FileChannel lock = FileChannel.open(other.resolve(LOCK), StandardOpenOption.WRITE)) {
+          boolean isOfThisUser =
+              Files.getOwner(other, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(own));
+          if (isOfThisUser && lock.tryLock() != null) {
+            delete(other);
+          }
+        } catch (IOException e) {
+          // It belongs to another user, or its node is just starting or stopping.
+          log.atDebug().setCause(e).addKeyValue("directory", other).log("not deleted");
+        }
+      }
+    }
+  }
+
+  /** Deletes the directory. */
+  @Override
+  public void close() throws IOException {
+    try (lock) {
+      delete(path);
+    }
+  }
+
+  private static void delete(Path directory) throws IOException {
+    MoreFiles.deleteRecursively(directory, RecursiveDeleteOption.ALLOW_INSECURE);
+  }
+}
