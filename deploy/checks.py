@@ -26,6 +26,9 @@ CONTRACT = ROOT / "proto" / "target" / "raftbroker.protoset"
 # Sidecars (deploy/envoy) are on by default since 1.29.
 KUBERNETES = ("1.29", "1.37")
 
+# The annotation of the pods that becomes their broker.yaml.
+SETTINGS = "raftbroker.org/broker.yaml"
+
 # The number of nodes in cluster.members.
 FOUNDERS = 3
 
@@ -88,8 +91,12 @@ class Manifests:
         return {p["name"]: p["containerPort"] for c in self.containers for p in c.get("ports", [])}
 
     @property
+    def annotations(self):
+        return self.stateful_set["spec"]["template"]["metadata"]["annotations"]
+
+    @property
     def settings_file(self):
-        return self.one("ConfigMap", "broker-config")["data"]["broker.yaml"]
+        return self.annotations[SETTINGS]
 
     def environment(self, pod):
         """Returns the environment that Kubernetes would give the broker in this pod."""
@@ -189,7 +196,7 @@ def references(manifests):
         wanted.append(("Role", binding["roleRef"]["name"]))
         wanted += [(s["kind"], s["name"]) for s in binding["subjects"]]
         for subject in binding["subjects"]:
-            if subject.get("namespace") != binding["metadata"]["namespace"]:
+            if subject.get("namespace") not in (None, binding["metadata"]["namespace"]):
                 yield f"{of_object(binding)} is for an account of another namespace"
     for kind, name in wanted:
         if (kind, name) not in here:
@@ -541,8 +548,11 @@ def variants():
     return {
         "the chart with the example's values": lambda: chart(example("helm file")),
         "the chart for production": lambda: chart(example("helm production file")),
-        "the chart without Envoy": lambda: chart("{envoy: {enabled: false}, oneMachine: true, external: {enabled: true, type: NodePort}}"),
+        "the chart without Envoy": lambda: chart(
+            "{envoy: {enabled: false}, oneMachine: true, external: {enabled: true, type: NodePort}, settings: {shutdown: {timeout: 90s}}}"
+        ),
         "the example overlay": lambda: overlay(example("kustomize file")),
+        "an overlay in another namespace": lambda: overlay("{namespace: other, resources: [../deploy/kustomize/embedded]}"),
         "the overlay for production": lambda: overlay(example("kustomize production file")),
         "the overlay local with global limits": lambda: overlay(
             "{resources: [../deploy/kustomize/local], components: [../deploy/envoy-global-limits]}"
@@ -569,7 +579,14 @@ def versions():
 
 def wrong_values():
     """The chart refuses values that it does not know, or with which the cluster would not start."""
-    for values in ("replica: 5", "replicas: 2", "settings: {cluster: {shards: 0}}", "envoy: {files: {limit.yaml: a}}", "storage: {size: 20}"):
+    for values in (
+        "replica: 5",
+        "replicas: 2",
+        "settings: {cluster: {shards: 0}}",
+        "settings: {node: {dataDir: /data}}",
+        "envoy: {files: {limit.yaml: a}}",
+        "storage: {size: 20}",
+    ):
         try:
             chart(values)
             yield f"the chart accepts {values}"
@@ -591,7 +608,10 @@ def breakages():
 
         return edit
 
-    config, variables = config_map("broker-config"), config_map("broker-settings")
+    def config(m):
+        return m.annotations
+
+    variables = config_map("broker-settings")
     beside, limits = config_map("broker-envoy"), config_map("broker-envoy-limits")
 
     def front(m):
@@ -620,10 +640,10 @@ def breakages():
         ("a probe of an unknown path", paths, "/health,", lambda m: m.broker["startupProbe"]["httpGet"].update(path="/health")),
         ("restarts of nodes that are not ready", paths, "probes", lambda m: m.broker["livenessProbe"]["httpGet"].update(path="/readyz")),
         ("a role with more permissions", permissions, "delete", lambda m: m.one("Role")["rules"][0]["verbs"].append("delete")),
-        ("an unknown setting", settings, "datadir", replace(config, "broker.yaml", "dataDir:", "datadir:")),
+        ("an unknown setting", settings, "datadir", replace(config, SETTINGS, "dataDir:", "datadir:")),
         ("an unknown variable", settings, "DATDIR", lambda m: variables(m).update(BROKER_NODE_DATDIR="/a")),
-        ("a port that no container has", settings, "9192", replace(config, "broker.yaml", "0.0.0.0:9191", "0.0.0.0:9192")),
-        ("a member by another name", settings, "refused", replace(config, "broker.yaml", "broker-0.broker-peers", "other")),
+        ("a port that no container has", settings, "9192", replace(config, SETTINGS, "0.0.0.0:9191", "0.0.0.0:9192")),
+        ("a member by another name", settings, "refused", replace(config, SETTINGS, "broker-0.broker-peers", "other")),
         ("certificates of another cluster", settings, "URI", lambda m: variables(m).update(BROKER_CLUSTER_NAME="other")),
         ("an issuer that does not exist", references, "no Issuer", lambda m: m.objects.remove(m.one("Issuer", "broker-authority"))),
         ("too little time to stop", settings, "killed", lambda m: m.pod.update(terminationGracePeriodSeconds=30)),

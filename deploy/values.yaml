@@ -10,16 +10,15 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Any setting of docs/configuration.md, as in broker.yaml. A change restarts the nodes one by one. Put passwords into the Secret
-# broker-secrets instead, as BROKER_ variables.
+# The settings of docs/configuration.md, as in broker.yaml, except addresses and directories. Give shutdown.timeout in seconds. A change
+# restarts the nodes one by one. Put passwords into the Secret broker-secrets instead, as BROKER_ variables.
 settings:
   cluster:
     # The name, and the numbers of shards and of their replicas, can never change. The name is in the certificates, too.
     name: raftbroker
 
-# Variables for the nodes that are no settings, such as BROKER_JAVA_OPTS.
-env:
-  BROKER_LOG_FORMAT: json
+# Variables for the nodes that are no settings, such as BROKER_JAVA_OPTS, or BROKER_LOG_FORMAT: json.
+env: {}
 
 # The issuer of the tokens with which pods authenticate: kubectl get --raw /.well-known/openid-configuration
 serviceAccountIssuer: https://kubernetes.default.svc.cluster.local
@@ -27,7 +26,7 @@ serviceAccountIssuer: https://kubernetes.default.svc.cluster.local
 certificates:
   # Whether cert-manager creates and renews the Secrets broker-nodes and broker-proxy. Otherwise, you do.
   certManager: false
-  # With cert-manager: how long certificates are valid, and further names at which clients reach the cluster.
+  # With cert-manager: how long certificates are valid, and further names or addresses at which clients reach the cluster.
   duration: 2160h
   hosts: []
 

@@ -74,8 +74,3 @@ security:
     - {{ toJson . }}
     {{- end }}
 {{- end }}
-
-{{/* The files for Envoy as YAML, by name: the chart's own, or their replacements. */}}
-{{- define "raftbroker.envoyFiles" -}}
-{{ mergeOverwrite ((.Files.Glob "envoy/*.yaml").AsConfig | fromYaml) .Values.envoy.files | toYaml }}
-{{- end }}

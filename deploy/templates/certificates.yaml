@@ -1,6 +1,13 @@
 {{- if .Values.certificates.certManager }}
 {{- $service := printf "broker.%s" .Release.Namespace }}
-{{- $hosts := concat (list $service (print $service ".svc") (print $service ".svc.cluster.local") "broker" "localhost") .Values.certificates.hosts }}
+{{- $hosts := list $service (print $service ".svc") (print $service ".svc.cluster.local") "broker" "localhost" }}
+{{- $addresses := list "127.0.0.1" }}
+{{- range .Values.certificates.hosts }}
+{{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
+{{- end }}
+{{- if and (lookup "v1" "Secret" .Release.Namespace "broker-nodes") (not (lookup "v1" "Secret" .Release.Namespace "broker-authority")) }}
+{{- fail "cert-manager would replace the authority that signed the Secret broker-nodes, and clients would refuse the cluster; see \"A new authority\" in docs/kubernetes.md" }}
+{{- end }}
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -43,10 +50,12 @@ spec:
     {{- if eq $name "nodes" }}
     - "*.broker-peers"
     {{- end }}
-  ipAddresses: [127.0.0.1]
+  ipAddresses: {{ toJson $addresses }}
   usages: [digital signature, server auth, client auth]
   duration: {{ $.Values.certificates.duration }}
   privateKey: {algorithm: ECDSA, encoding: PKCS8, rotationPolicy: Always}
   issuerRef: {name: broker-authority}
 {{- end }}
+{{- else if .Values.certificates.hosts }}
+{{- fail "certificates.hosts needs certificates.certManager; without it, give the names to brokerctl certs (docs/kubernetes.md)" }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- if .Values.envoy.enabled }}
-{{- $files := include "raftbroker.envoyFiles" . | fromYaml }}
+{{- $files := (.Files.Glob "envoy/*.yaml").AsConfig | fromYaml }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -17,5 +17,5 @@ metadata:
   labels:
     {{- include "raftbroker.labels" . | nindent 4 }}
 data:
-  {{- pick $files "limits.yaml" "global-limits.yaml" | toYaml | nindent 2 }}
+  {{- pick (mergeOverwrite $files .Values.envoy.files) "limits.yaml" "global-limits.yaml" | toYaml | nindent 2 }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- $replaced := omit .Values.envoy.files "limits.yaml" "global-limits.yaml" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -26,18 +27,24 @@ spec:
         {{- include "raftbroker.labels" . | nindent 8 }}
       annotations:
         kubectl.kubernetes.io/default-container: broker
-        # Restarts the nodes when their files change.
-        checksum/settings: {{ include (print .Template.BasePath "/settings.yaml") . | cat (toJson .Values.env) | sha256sum }}
+        # Not in a ConfigMap, which Helm would change for all pods at once: after a mistake in an update, a pod that restarts must
+        # still get its old files.
+        raftbroker.org/broker.yaml: |
+          {{- mergeOverwrite (deepCopy .Values.settings) (include "raftbroker.settings" . | fromYaml) | toYaml | nindent 10 }}
         {{- if .Values.envoy.enabled }}
-        checksum/envoy: {{ omit (include "raftbroker.envoyFiles" . | fromYaml) "limits.yaml" "global-limits.yaml" | toYaml | sha256sum }}
+        {{- range $name, $text := $replaced }}
+        envoy.raftbroker.org/{{ $name }}: {{ quote $text }}
+        {{- end }}
+        # Restarts the pods when a new version of the chart has other files.
+        checksum/envoy: {{ (.Files.Glob "envoy/*.yaml").AsConfig | sha256sum }}
         {{- end }}
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
       # Kubernetes would set variables for the service "broker" that begin with BROKER_, and the node would read them as settings.
       enableServiceLinks: false
-      # Longer than preStop, plus shutdown.timeout, plus the 10 s after which a node ends itself.
-      terminationGracePeriodSeconds: 45
+      # The time of preStop, plus shutdown.timeout, plus the 10 s after which a node ends itself.
+      terminationGracePeriodSeconds: {{ dig "shutdown" "timeout" "30s" .Values.settings | trimSuffix "s" | add 15 }}
       {{- include "raftbroker.podSecurity" . | nindent 6 }}
       {{- include "raftbroker.placement" . | nindent 6 }}
       {{- if not .Values.oneMachine }}
@@ -141,7 +148,6 @@ spec:
             - {name: gossip, containerPort: 9291}
             - {name: http, containerPort: 9391}
           envFrom:
-            - configMapRef: {name: broker-settings}
             # Passwords, as BROKER_ variables.
             - secretRef: {name: broker-secrets, optional: true}
           env:
@@ -160,6 +166,9 @@ spec:
             {{- include "raftbroker.brokerctl" . | nindent 12 }}
             # RocksDB unpacks its library here. The data volume may be mounted noexec, so the library could not run there.
             - {name: ROCKSDB_SHAREDLIB_DIR, value: /tmp}
+            {{- range $name, $value := .Values.env }}
+            - {name: {{ quote $name }}, value: {{ quote $value }}}
+            {{- end }}
           # /healthz answers once the process has opened its files. A slow disk may take five minutes. Then the liveness probe begins.
           startupProbe:
             httpGet: {path: /healthz, port: http}
@@ -189,11 +198,17 @@ spec:
             - {name: data, mountPath: /var/lib/raftbroker}
             - {name: config, mountPath: /etc/raftbroker, readOnly: true}
             - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
+            # Files that settings name, such as cassandra.caFile.
+            - {name: files, mountPath: /etc/raftbroker-files, readOnly: true}
             # For the native code of RocksDB and Netty.
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
-        - {name: config, configMap: {name: broker-config}}
+        - name: config
+          downwardAPI:
+            items:
+              - {path: broker.yaml, fieldRef: {fieldPath: "metadata.annotations['raftbroker.org/broker.yaml']"}}
+        - {name: files, secret: {secretName: broker-files, optional: true, defaultMode: 0440}}
         - {name: tmp, emptyDir: {sizeLimit: 128Mi}}
         {{- if .Values.envoy.enabled }}
         - name: envoy
@@ -201,6 +216,11 @@ spec:
             sources:
               - configMap: {name: broker-envoy}
               - configMap: {name: broker-envoy-limits}
+              {{- range $name, $_ := $replaced }}
+              - downwardAPI:
+                  items:
+                    - {path: {{ $name }}, fieldRef: {fieldPath: "metadata.annotations['envoy.raftbroker.org/{{ $name }}']"}}
+              {{- end }}
         - {name: contract, emptyDir: {sizeLimit: 1Mi}}
         # Envoy's certificates: for its clients, and for the nodes.
         - {name: tls, secret: {secretName: {{ .Values.envoy.certificateSecret }}, defaultMode: 0440}}

@@ -199,8 +199,15 @@ def restart(_):
     require(not containers() & running, "a container has not restarted")
     for pod in pods():
         log = shell(f"kubectl -n raftbroker logs {pod} -c broker; kubectl -n raftbroker logs {pod} -c envoy")
-        require('"ERROR"' not in log and "\\tat " not in log, f"the log of {pod} has errors or stack traces")
+        require(" ERROR " not in log and "\tat " not in log, f"the log of {pod} has errors or stack traces")
         require('"grpc_status":"OK"' not in log, f"the Envoy of {pod} logs successful calls")
+
+
+def drain(_):
+    _, machine = busiest_node()
+    page("drain", machine=machine)
+    shell(f"kubectl uncordon {machine}")
+    await_nodes(3)
 
 
 def crash_loop(_):
@@ -275,6 +282,26 @@ def reinstall(installation):
     require(brokerctl("fetch greetings 1").strip() == "hello", "the first message is lost")
 
 
+def bad_update(installation):
+    """A pod that restarts while a mistake has stopped the update still gets its old files. Follows reinstall."""
+    good = installation.file.read_text()
+    mistakes = {
+        "helm": "  shutdown: {timeot: 30s}\nenvoy: {files: {certificate.yaml: mistake}}\n",
+        "kustomize": "      - BROKER_SHUTDOWN_TIMEOT=30s\n",
+    }
+    installation.file.write_text(good + mistakes[installation.tool])
+    shell(PAGE[f"{installation.tool} apply"].splitlines()[0])  # the second line would wait for ever
+    wait_until("the node names the mistake", lambda: "timeot" in shell("kubectl -n raftbroker logs broker-2").lower())
+    if installation.tool == "helm":
+        require(shell("kubectl -n raftbroker exec broker-2 -c envoy -- cat /etc/envoy/certificate.yaml") == "mistake", "Envoy has its own file")
+
+    shell("kubectl -n raftbroker delete pod broker-0")
+
+    wait_until("broker-0 is ready again", lambda: shell("kubectl -n raftbroker wait --for condition=Ready pod/broker-0"))
+    installation.apply(good)
+    await_nodes(3)
+
+
 def start_databases():
     """Starts Cassandra and PostgreSQL beside the control plane, and gives them the Services that the page names."""
     java = f"java -cp '{ROOT}/testing/servers/target/classes:{ROOT}/testing/servers/target/lib/*' org.raftbroker.localservers"
@@ -323,8 +350,8 @@ def cert_manager_renewal(_):
     await_renewal(lambda: shell(patch))
 
 
-STEPS = [install, restart, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine, reinstall]
-STEPS += [production, cert_manager_renewal, restart]
+STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
+STEPS += [reinstall, bad_update, production, cert_manager_renewal, restart]
 
 
 def main(tool, *names):
@@ -339,7 +366,7 @@ def main(tool, *names):
         began = time.monotonic()
         try:
             step(installation)
-            noticed = None if step is reinstall else report()
+            noticed = None if step in (reinstall, bad_update) else report()
         except Failure as e:
             print(f"FAILED: {tool} {step.__name__}\n{textwrap.indent(str(e), '  | ')}\n  | the logs are in {LOGS}")
             return 1

@@ -11,5 +11,8 @@ resources:
 # Settings as BROKER_ variables, to which an overlay adds with behavior: merge. The name ends with a hash, so a change restarts the nodes.
 configMapGenerator:
   - name: broker-settings
-    literals:
-      - BROKER_LOG_FORMAT=json
+
+patches:
+  - target: {kind: StatefulSet, name: broker}
+    patch: |
+      - {op: add, path: /spec/template/spec/containers/0/envFrom/0, value: {configMapRef: {name: broker-settings}}}

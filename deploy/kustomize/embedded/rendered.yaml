@@ -24,8 +24,45 @@ spec:
         app.kubernetes.io/name: raftbroker
       annotations:
         kubectl.kubernetes.io/default-container: broker
-        checksum/settings: 0c2b9a4d410551e678b594d7794ffd28e37cfde7bfa8b53a343035556128df4b
-        checksum/envoy: 05cb8c29dd8555dff7813dac56187850259fc535fc91bd04ac72d3fb04285e24
+        raftbroker.org/broker.yaml: |
+          cluster:
+            members:
+            - gossip: broker-0.broker-peers:9291
+              grpc: broker-0.broker-peers:9091
+              http: broker-0.broker-peers:9391
+              id: broker-0
+              raft: broker-0.broker-peers:9191
+            - gossip: broker-1.broker-peers:9291
+              grpc: broker-1.broker-peers:9091
+              http: broker-1.broker-peers:9391
+              id: broker-1
+              raft: broker-1.broker-peers:9191
+            - gossip: broker-2.broker-peers:9291
+              grpc: broker-2.broker-peers:9091
+              http: broker-2.broker-peers:9391
+              id: broker-2
+              raft: broker-2.broker-peers:9191
+            name: raftbroker
+          listen:
+            gossip: 0.0.0.0:9291
+            grpc: 0.0.0.0:9091
+            http: 0.0.0.0:9391
+            raft: 0.0.0.0:9191
+          membership:
+            kubernetes:
+              enabled: true
+          node:
+            dataDir: /var/lib/raftbroker/data
+          security:
+            certificates: /etc/raftbroker-tls
+            issuers:
+            - audience: raftbroker
+              caFile: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
+              issuer: https://kubernetes.default.svc.cluster.local
+              keys: https://kubernetes.default.svc/openid/v1/jwks
+              name: kubernetes
+              tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+        checksum/envoy: c45f9c2a68699fd527d96733a5b7a4ca5178841262d0ce2f1109c0a3f3a31d99
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true
@@ -131,7 +168,6 @@ spec:
             - {name: gossip, containerPort: 9291}
             - {name: http, containerPort: 9391}
           envFrom:
-            - configMapRef: {name: broker-settings}
             - secretRef: {name: broker-secrets, optional: true}
           env:
             - name: POD_NAME
@@ -172,10 +208,15 @@ spec:
             - {name: data, mountPath: /var/lib/raftbroker}
             - {name: config, mountPath: /etc/raftbroker, readOnly: true}
             - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
+            - {name: files, mountPath: /etc/raftbroker-files, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
-        - {name: config, configMap: {name: broker-config}}
+        - name: config
+          downwardAPI:
+            items:
+              - {path: broker.yaml, fieldRef: {fieldPath: "metadata.annotations['raftbroker.org/broker.yaml']"}}
+        - {name: files, secret: {secretName: broker-files, optional: true, defaultMode: 0440}}
         - {name: tmp, emptyDir: {sizeLimit: 128Mi}}
         - name: envoy
           projected:
@@ -193,52 +234,6 @@ spec:
         resources:
           requests:
             storage: 20Gi
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: broker-config
-  labels:
-    app.kubernetes.io/name: raftbroker
-data:
-  broker.yaml: |
-    cluster:
-      members:
-      - gossip: broker-0.broker-peers:9291
-        grpc: broker-0.broker-peers:9091
-        http: broker-0.broker-peers:9391
-        id: broker-0
-        raft: broker-0.broker-peers:9191
-      - gossip: broker-1.broker-peers:9291
-        grpc: broker-1.broker-peers:9091
-        http: broker-1.broker-peers:9391
-        id: broker-1
-        raft: broker-1.broker-peers:9191
-      - gossip: broker-2.broker-peers:9291
-        grpc: broker-2.broker-peers:9091
-        http: broker-2.broker-peers:9391
-        id: broker-2
-        raft: broker-2.broker-peers:9191
-      name: raftbroker
-    listen:
-      gossip: 0.0.0.0:9291
-      grpc: 0.0.0.0:9091
-      http: 0.0.0.0:9391
-      raft: 0.0.0.0:9191
-    membership:
-      kubernetes:
-        enabled: true
-    node:
-      dataDir: /var/lib/raftbroker/data
-    security:
-      certificates: /etc/raftbroker-tls
-      issuers:
-      - audience: raftbroker
-        caFile: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
-        issuer: https://kubernetes.default.svc.cluster.local
-        keys: https://kubernetes.default.svc/openid/v1/jwks
-        name: kubernetes
-        tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
 ---
 apiVersion: v1
 kind: Service
@@ -305,7 +300,6 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: broker
-    namespace: raftbroker
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -27,7 +27,7 @@ spec:
     - broker
     - localhost
     - "*.broker-peers"
-  ipAddresses: [127.0.0.1]
+  ipAddresses: ["127.0.0.1"]
   usages: [digital signature, server auth, client auth]
   duration: 2160h
   privateKey: {algorithm: ECDSA, encoding: PKCS8, rotationPolicy: Always}
@@ -47,7 +47,7 @@ spec:
     - broker.raftbroker.svc.cluster.local
     - broker
     - localhost
-  ipAddresses: [127.0.0.1]
+  ipAddresses: ["127.0.0.1"]
   usages: [digital signature, server auth, client auth]
   duration: 2160h
   privateKey: {algorithm: ECDSA, encoding: PKCS8, rotationPolicy: Always}

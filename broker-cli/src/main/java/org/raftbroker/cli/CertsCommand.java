@@ -1,6 +1,7 @@
 package org.raftbroker.cli;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -106,6 +107,11 @@ final class CertsCommand implements Runnable {
   }
 
   private void write() throws IOException, GeneralSecurityException {
+    if (!Files.exists(directory.resolve("authorities"))) {
+      parent.terminal.note(
+          "creating NEW authorities in %s; to renew the certificates of a running cluster, use its directory instead"
+              .formatted(directory.resolve("authorities")));
+    }
     Authority ofNodes = Authority.open(directory.resolve("authorities"), "nodes");
     Authority ofClients = Authority.open(directory.resolve("authorities"), "clients");
     ofNodes.copyTo(directory.resolve("ca.crt"));
