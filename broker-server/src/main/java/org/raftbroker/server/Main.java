@@ -2,6 +2,7 @@ package org.raftbroker.server;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.base.Throwables;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -181,7 +182,7 @@ public final class Main implements Callable<Integer> {
       log.atError()
           .setCause(e instanceof IOException ? null : e)
           .log("cannot start: {}", e.getMessage());
-      if (dev != null && String.valueOf(e.getMessage()).contains(" in use")) {
+      if (dev != null && Throwables.getCausalChain(e).toString().contains(" in use")) {
         System.err.println(
             "To run a second node, give it another --port, --http-port and --data-dir.");
       }

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -62,6 +64,15 @@ class DevNodeTest {
       assertThat(ofKilled).doesNotExist();
       awaitDirectories(1);
       assertThat(Shell.run(brokerctl + "publish orders hello")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void aPortInUseGetsAdvice() throws Exception {
+    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String dev = "bin/broker-server --dev --http-port 0 --port " + taken.getLocalPort();
+
+      assertThat(Shell.run("bash -c '! " + dev + "'")).contains("give it another --port");
     }
   }
 
