@@ -11,6 +11,7 @@ import java.util.concurrent.Callable;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 import org.raftbroker.systemtests.comparison.Chart;
 import org.raftbroker.systemtests.comparison.Contender;
+import org.raftbroker.systemtests.comparison.LatencyChart;
 import org.raftbroker.systemtests.comparison.Results;
 import org.raftbroker.systemtests.comparison.Table;
 import org.raftbroker.systemtests.comparison.Turn;
@@ -30,16 +31,16 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     description = {
       "Measures RaftBroker and other brokers in turns on this machine, and writes"
-          + " docs/performance.md, .svg and .jsonl.",
-      "A turn takes five minutes and up to 15 GB of disk."
+          + " docs/performance.md, its charts, and performance.jsonl.",
+      "A turn takes nine minutes and up to 25 GB of disk."
     })
 public final class Compare implements Callable<Integer> {
   private static final Path DOCS = ServerProgram.launcher().resolveSibling("../docs").normalize();
   private static final Path PAGE = DOCS.resolve("performance.md");
   private static final Path CHART = DOCS.resolve("performance.svg");
+  private static final Path LATENCY_CHART = DOCS.resolve("latency.svg");
   private static final Path RESULTS = DOCS.resolve("performance.jsonl");
 
-  private static final Duration WARM_UP = Duration.ofSeconds(130);
   private static final Duration MEASURED = Duration.ofSeconds(10);
 
   @Option(
@@ -64,7 +65,7 @@ public final class Compare implements Callable<Integer> {
 
   @Option(
       names = "--short",
-      description = "One round with a second for each workload; writes no files.")
+      description = "One round that takes a tenth of the time; writes no files.")
   private boolean isShort;
 
   @Option(names = "--help", usageHelp = true, description = "Prints this text.")
@@ -92,9 +93,7 @@ public final class Compare implements Callable<Integer> {
       for (Contender contender : available) {
         System.err.printf("round %d of %d: %s%n", round, last, contender.id);
         Optional<Turn> turn =
-            isShort
-                ? TurnProcess.run(contender, Duration.ofSeconds(6), Duration.ofSeconds(1))
-                : TurnProcess.run(contender, WARM_UP, MEASURED);
+            TurnProcess.run(contender, isShort ? Duration.ofSeconds(1) : MEASURED);
         turn.ifPresent(turns::add);
         failed += turn.isPresent() ? 0 : 1;
       }
@@ -127,6 +126,7 @@ public final class Compare implements Callable<Integer> {
     results.write(RESULTS);
     if (results.canCompare()) {
       Files.writeString(CHART, Chart.svg(results));
+      Files.writeString(LATENCY_CHART, LatencyChart.svg(results));
       Files.writeString(PAGE, Table.replace(Files.readString(PAGE), table));
     } else {
       System.err.println(PAGE + " is unchanged: it needs raftbroker and nats; see --add");

@@ -1,6 +1,7 @@
 package org.raftbroker.systemtests.comparison;
 
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 
 /**
@@ -15,11 +16,11 @@ public final class Chart {
   private static final int TOP = 70;
   private static final int STEP = 30;
 
-  private static final String STYLE =
+  static final String STYLE =
       """
         <style>
           text { font-family: system-ui, -apple-system, "Segoe UI", Roboto, Helvetica, Arial, sans-serif; font-size: 14px; fill: #1f2933; }
-          .bold { font-weight: 600; } .end { text-anchor: end; }
+          .bold { font-weight: 600; } .end { text-anchor: end; } .middle { text-anchor: middle; }
           .worse { fill: #de911d; } .better { fill: #0b69a3; } line { stroke: #52606d; }
           @media (prefers-color-scheme: dark) {
             text { fill: #e4e7eb; } .worse { fill: #f0b429; } .better { fill: #2bb0ed; } line { stroke: #9aa5b1; }
@@ -35,12 +36,14 @@ public final class Chart {
    * @param results must contain RaftBroker and NATS with fsync
    */
   public static String svg(Results results) {
+    List<Row> rows =
+        Arrays.stream(Row.values()).filter(row -> results.ratio(row).isPresent()).toList();
     double longest =
-        Arrays.stream(Row.values())
+        rows.stream()
             .mapToDouble(row -> Math.abs(Math.log(ratio(results, row))))
             .max()
-            .orElseThrow();
-    int bottom = TOP + STEP * Row.values().length;
+            .orElseThrow(() -> new IllegalArgumentException("RaftBroker or NATS was not measured"));
+    int bottom = TOP + STEP * rows.size();
     StringBuilder svg =
         new StringBuilder(
             """
@@ -54,7 +57,7 @@ public final class Chart {
             """
                 .formatted(WIDTH, bottom, STYLE, CENTER - 10, CENTER + 10, CENTER, TOP - 10));
     int y = TOP;
-    for (Row row : Row.values()) {
+    for (Row row : rows) {
       double ratio = ratio(results, row);
       svg.append(bar(row.title, ratio, HALF * Math.abs(Math.log(ratio)) / longest, y));
       y += STEP;
@@ -85,8 +88,6 @@ public final class Chart {
   }
 
   private static double ratio(Results results, Row row) {
-    return results
-        .ratio(row)
-        .orElseThrow(() -> new IllegalArgumentException("RaftBroker or NATS was not measured"));
+    return results.ratio(row).orElseThrow();
   }
 }

@@ -162,7 +162,12 @@ final class KafkaServers implements Servers {
             new StringSerializer(),
             new ByteArraySerializer());
     producers.add(producer);
-    return (subject, body) -> send(producer, subject, body);
+    return (subject, body, key) -> send(producer, subject, body);
+  }
+
+  @Override
+  public boolean acceptsKeys() {
+    return false;
   }
 
   private static CompletableFuture<?> send(

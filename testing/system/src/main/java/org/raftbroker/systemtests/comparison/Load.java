@@ -5,17 +5,19 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.UUID;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Recorder;
 import org.jspecify.annotations.Nullable;
 
 /** Runs a workload once, with one thread for each given way to publish. */
 final class Load {
   static final String SUBJECTS = "comparison.";
-  private static final int BODY_BYTES = 256;
 
   /** Bodies are parts of random noise, so that compression does not help any system. */
   private static final byte[] NOISE = new byte[1 << 20];
@@ -46,7 +48,7 @@ final class Load {
    */
   Sample run(List<Servers.Publishing> ways, Duration before, Duration measured) throws Exception {
     List<Servers.Subscriber> subscribers = new ArrayList<>();
-    for (int i = 0; i < workload.subscribers; i++) {
+    for (int i = 0; i < workload.subscribers(); i++) {
       subscribers.add(servers.subscribe(i % Servers.COUNT, SUBJECTS + 0, delivered::increment));
     }
     List<Thread> threads = new ArrayList<>();
@@ -90,27 +92,50 @@ final class Load {
   }
 
   private void publish(Servers.Publishing way, int first) {
-    Semaphore free = new Semaphore(workload.outstanding);
+    Semaphore free = new Semaphore(workload.outstanding());
+    long startNanos = System.nanoTime();
     try {
-      for (int n = first; !stopped; n++) {
+      for (long n = first; !stopped; n++) {
         free.acquire();
-        int from = n * BODY_BYTES & NOISE.length - 1;
-        byte[] body = Arrays.copyOfRange(NOISE, from, from + BODY_BYTES);
-        long start = System.nanoTime();
+        int from = (int) (n * workload.bodyBytes() % NOISE.length);
+        byte[] body = Arrays.copyOfRange(NOISE, from, from + workload.bodyBytes());
+        String key = workload.hasRandomKeys() ? randomKey() : "";
+        long dueNanos = awaitDue(startNanos, n);
         var unused =
-            way.publish(SUBJECTS + n % workload.subjects, body)
-                .whenComplete((answer, failed) -> answered(free, start, failed));
+            way.publish(SUBJECTS + n % workload.subjects(), body, key)
+                .whenComplete((answer, failed) -> answered(free, dueNanos, failed));
       }
-      free.acquire(workload.outstanding); // no message may be left for the next workload
+      free.acquire(workload.outstanding()); // no message may be left for the next workload
     } catch (Exception e) {
       failed(e);
     }
   }
 
-  private void answered(Semaphore free, long startNanos, @Nullable Throwable failed) {
+  /** Returns a UUID without {@code SecureRandom}, which would cost more than a publish. */
+  private static String randomKey() {
+    ThreadLocalRandom random = ThreadLocalRandom.current();
+    return new UUID(random.nextLong(), random.nextLong()).toString();
+  }
+
+  /**
+   * Returns when a message was due. Its latency counts from then, because a load that pauses with
+   * the servers would hide their pauses ("coordinated omission"; Tene 2013).
+   */
+  private long awaitDue(long startNanos, long message) {
+    if (workload.perSecond() == 0) {
+      return System.nanoTime();
+    }
+    long dueNanos = startNanos + TimeUnit.SECONDS.toNanos(message) / workload.perSecond();
+    while (dueNanos - System.nanoTime() > 0) {
+      LockSupport.parkNanos(dueNanos - System.nanoTime());
+    }
+    return dueNanos;
+  }
+
+  private void answered(Semaphore free, long dueNanos, @Nullable Throwable failed) {
     if (failed == null) {
       acknowledged.increment();
-      micros.recordValue(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - startNanos));
+      micros.recordValue(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - dueNanos));
     } else {
       failed(failed);
     }

@@ -6,6 +6,7 @@ import io.nats.client.JetStream;
 import io.nats.client.JetStreamApiException;
 import io.nats.client.Nats;
 import io.nats.client.Options;
+import io.nats.client.PublishOptions;
 import io.nats.client.PushSubscribeOptions;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.DeliverPolicy;
@@ -19,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
@@ -82,7 +82,9 @@ final class NatsServers implements Servers {
       Awaitility.await("NATS takes a message; its logs are in " + directory)
           .atMost(START_BOUND)
           .ignoreExceptionsInstanceOf(IOException.class)
-          .until(() -> caller(server).publish(Load.SUBJECTS + 0, new byte[0]).isDone());
+          .until(
+              () ->
+                  connect(url(server)).jetStream().publish(Load.SUBJECTS + 0, new byte[0]) != null);
     }
   }
 
@@ -147,13 +149,19 @@ final class NatsServers implements Servers {
 
   @Override
   public Publishing publisher() throws IOException, InterruptedException {
-    return connect(url(0), url(1), url(2)).jetStream()::publishAsync;
+    return publishing(connect(url(0), url(1), url(2)).jetStream());
   }
 
   @Override
   public Publishing caller(int server) throws IOException, InterruptedException {
-    JetStream stream = connect(url(server)).jetStream();
-    return (subject, body) -> CompletableFuture.completedFuture(stream.publish(subject, body));
+    return publishing(connect(url(server)).jetStream());
+  }
+
+  private static Publishing publishing(JetStream stream) {
+    return (subject, body, key) ->
+        key.isEmpty()
+            ? stream.publishAsync(subject, body)
+            : stream.publishAsync(subject, body, PublishOptions.builder().messageId(key).build());
   }
 
   @Override

@@ -2,17 +2,22 @@ package org.raftbroker.systemtests.comparison;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.Status;
+import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
+import org.raftbroker.proto.BrokerGrpc;
+import org.raftbroker.proto.PublishRequest;
+import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
@@ -53,13 +58,48 @@ final class RaftBrokerServers implements Servers {
   @Override
   public Publishing publisher() {
     Publisher publisher = clients.get(0).publisher(); // closed with the client
-    return (subject, body) -> publisher.publish(subject, UnsafeByteOperations.unsafeWrap(body));
+    return (subject, body, key) -> publisher.publish(request(subject, body, key));
   }
 
   @Override
   public Publishing caller(int server) {
     BrokerClient client = clients.get(server);
-    return (subject, body) -> client.publish(subject, UnsafeByteOperations.unsafeWrap(body));
+    return (subject, body, key) -> client.publish(request(subject, body, key));
+  }
+
+  /** Returns plain gRPC, because our client would move to the leader. */
+  @Override
+  public Publishing callerOfOnly(int server) {
+    BrokerGrpc.BrokerStub stub = BrokerGrpc.newStub(cluster.client(server + 1).channel());
+    return (subject, body, key) -> {
+      Answer answer = new Answer(new CompletableFuture<>());
+      stub.publish(request(subject, body, key), answer);
+      return answer.future;
+    };
+  }
+
+  private record Answer(CompletableFuture<PublishResponse> future)
+      implements StreamObserver<PublishResponse> {
+    @Override
+    public void onNext(PublishResponse response) {
+      future.complete(response);
+    }
+
+    @Override
+    public void onError(Throwable failure) {
+      future.completeExceptionally(failure);
+    }
+
+    @Override
+    public void onCompleted() {}
+  }
+
+  private static PublishRequest request(String subject, byte[] body, String key) {
+    return PublishRequest.newBuilder()
+        .setSubject(subject)
+        .setBody(UnsafeByteOperations.unsafeWrap(body))
+        .setIdempotencyKey(key)
+        .build();
   }
 
   @Override

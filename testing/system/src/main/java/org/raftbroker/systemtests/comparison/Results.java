@@ -38,8 +38,15 @@ public record Results(List<Turn> turns) {
     return turns.stream().filter(turn -> turn.contender() == contender).toList();
   }
 
-  double median(Contender contender, Row row) {
-    return median(of(contender).stream().mapToDouble(turn -> figure(turn, row)).toArray());
+  /** Returns the median of a system's turns; empty if they have no figure for the row. */
+  OptionalDouble median(Contender contender, Row row) {
+    double[] figures =
+        of(contender).stream()
+            .map(turn -> turn.figures().get(row))
+            .filter(Objects::nonNull)
+            .mapToDouble(Double::doubleValue)
+            .toArray();
+    return figures.length == 0 ? OptionalDouble.empty() : OptionalDouble.of(median(figures));
   }
 
   /** Returns whether the results contain RaftBroker and the system with the same guarantees. */
@@ -54,9 +61,10 @@ public record Results(List<Turn> turns) {
    * @return empty if one of them was not measured
    */
   OptionalDouble ratio(Row row) {
-    return canCompare()
-        ? OptionalDouble.of(
-            row.ratio(median(Contender.RAFTBROKER, row), median(Contender.NATS, row)))
+    OptionalDouble ours = median(Contender.RAFTBROKER, row);
+    OptionalDouble theirs = median(Contender.NATS, row);
+    return ours.isPresent() && theirs.isPresent()
+        ? OptionalDouble.of(row.ratio(ours.getAsDouble(), theirs.getAsDouble()))
         : OptionalDouble.empty();
   }
 
@@ -65,9 +73,5 @@ public record Results(List<Turn> turns) {
     double[] sorted = figures.clone();
     Arrays.sort(sorted);
     return (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2]) / 2;
-  }
-
-  private static double figure(Turn turn, Row row) {
-    return Objects.requireNonNull(turn.figures().get(row), row::name);
   }
 }

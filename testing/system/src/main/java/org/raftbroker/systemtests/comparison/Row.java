@@ -4,17 +4,25 @@ import java.util.Locale;
 
 /** A row of the table. */
 enum Row {
-  OUTSTANDING_4096("publish, 4,096 outstanding", "%,.0f/s", true),
-  OUTSTANDING_512("publish, 512 outstanding", "%,.0f/s", true),
-  OUTSTANDING_64("publish, 64 outstanding", "%,.0f/s", true),
-  LATENCY("publish, 1 outstanding, p50", "%.1f ms", false),
+  P50_AT_100("100/s, p50", "%.1f ms", false),
+  P99_AT_100("100/s, p99", "%.1f ms", false),
+  P50_AT_1000("1,000/s, p50", "%.1f ms", false),
+  P99_AT_1000("1,000/s, p99", "%.1f ms", false),
+  P50_AT_3000("3,000/s, p50", "%.1f ms", false),
+  P99_AT_3000("3,000/s, p99", "%.1f ms", false),
+  P99_OF_LARGE("500/s of 16 KiB, p99", "%.1f ms", false),
+  WRITTEN("500/s of 16 KiB, bytes that a server writes for one", "%.1f", false),
+  P99_WHEN_COLD("1,000/s at new servers, p99 of the first 40 s", "%,.0f ms", false),
   CALLERS("30 callers that wait for each answer, 24 subjects", "%,.0f/s", true),
-  DELIVERED("delivered to 3 subscribers, 512 outstanding", "%,.0f/s", true),
-  MANY_SUBJECTS("publish, 4,096 outstanding, 1,000 subjects", "%,.0f/s", true),
+  OUTSTANDING_512("512 outstanding", "%,.0f/s", true),
+  DELIVERED("512 outstanding, delivered to 3 subscribers", "%,.0f/s", true),
+  BODIES_16_KIB("512 outstanding, 16 KiB", "%,.0f/s", true),
+  OUTSTANDING_4096("4,096 outstanding", "%,.0f/s", true),
+  BODIES_1_KIB("4,096 outstanding, 1 KiB", "%,.0f/s", true),
+  RANDOM_KEYS("4,096 outstanding, UUIDs as idempotency keys", "%,.0f/s", true),
+  MANY_SUBJECTS("4,096 outstanding, 1,000 subjects", "%,.0f/s", true),
   CPU("processor time of the servers for a million messages", "%.0f s", false),
-  MEMORY("resident memory of the largest server", "%,.0f MiB", false),
-  COLD_PUBLISHER("new servers, 512 outstanding: half the rate after", "%.0f s", false),
-  COLD_CALLERS("new servers, 30 callers: part of the rate in seconds 5 to 15", "%.0f %%", true);
+  MEMORY("resident memory of the largest server", "%,.0f MiB", false);
 
   final String title;
   private final String format;

@@ -5,7 +5,7 @@ import org.HdrHistogram.Histogram;
 /**
  * The result of one workload.
  *
- * @param micros times from publish to acknowledgement
+ * @param micros times from when a message was due to its acknowledgement
  * @param cpuSeconds processor time of all servers
  * @param residentBytes memory of the largest server at the end
  */
@@ -30,8 +30,8 @@ record Sample(
         Math.max(residentBytes, other.residentBytes));
   }
 
-  double p50Millis() {
-    return micros.getValueAtPercentile(50) / 1e3;
+  double millis(double percentile) {
+    return micros.getValueAtPercentile(percentile) / 1e3;
   }
 
   double acknowledgedPerSecond() {

@@ -12,10 +12,11 @@ interface Servers extends AutoCloseable {
   /** A way to publish with the system's client. */
   interface Publishing {
     /**
-     * Publishes a message. The result completes when the system has acknowledged it; the method may
-     * also block until then.
+     * Publishes a message. The result completes when the system has acknowledged it.
+     *
+     * @param key the idempotency key; empty to leave that to the client
      */
-    CompletableFuture<?> publish(String subject, byte[] body) throws Exception;
+    CompletableFuture<?> publish(String subject, byte[] body, String key) throws Exception;
   }
 
   /** A subscriber that receives every message of one subject until it is closed. */
@@ -35,6 +36,19 @@ interface Servers extends AutoCloseable {
    * Returns the way to publish for a caller that waits for each answer. Closed with the servers.
    */
   Publishing caller(int server) throws Exception;
+
+  /**
+   * Returns a caller that stays with its server, even if another one leads. Closed with the
+   * servers.
+   */
+  default Publishing callerOfOnly(int server) throws Exception {
+    return caller(server);
+  }
+
+  /** Returns whether messages can have idempotency keys that their publisher chooses. */
+  default boolean acceptsKeys() {
+    return true;
+  }
 
   /** Subscribes to new messages, over a separate connection. */
   Subscriber subscribe(int server, String subject, Runnable onMessage) throws Exception;

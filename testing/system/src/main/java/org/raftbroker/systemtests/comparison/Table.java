@@ -41,7 +41,7 @@ public final class Table {
           text,
           row.title,
           contenders,
-          c -> row.show(results.median(c, row)),
+          c -> results.median(c, row).stream().mapToObj(row::show).findAny().orElse(""),
           ratio.isPresent() ? ratio(ratio.getAsDouble()) : "");
     }
     line(text, "rounds", contenders, c -> Integer.toString(results.of(c).size()), "");
@@ -64,8 +64,8 @@ public final class Table {
         Locale.ROOT,
         """
         Medians of all rounds, %s. Three servers and the load shared %d processors and %d GiB of memory; 4 KiB were durable in %.2f ms (median).
-        Each system was under load for %d s before each row was measured for %d s. The last column says how many times as good RaftBroker is:
-        **below 1 it loses**.%s
+        After %d s of warm-up, each fixed rate was measured for %d s, and each other row for %d s. The last column says how many times as good
+        RaftBroker is: **below 1 it loses**.%s
         """,
         results.turns().stream()
             .map(Turn::date)
@@ -75,7 +75,8 @@ public final class Table {
         last.processors(),
         last.memoryGib(),
         Results.median(results.turns().stream().mapToDouble(Turn::fsyncMillis).toArray()),
-        last.warmUpSeconds(),
+        2 * Schedule.WARM_UP_UNITS * last.seconds(),
+        Schedule.STEADY_UNITS * last.seconds(),
         last.seconds(),
         missing.isEmpty() ? "" : " Not measured: " + missing + ".");
   }

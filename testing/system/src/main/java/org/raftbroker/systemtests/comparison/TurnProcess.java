@@ -19,7 +19,7 @@ public final class TurnProcess {
    *
    * @return empty if the turn failed; the process has printed why
    */
-  public static Optional<Turn> run(Contender contender, Duration warmUp, Duration measured)
+  public static Optional<Turn> run(Contender contender, Duration measured)
       throws IOException, InterruptedException {
     // Not in the directory for temporary files: that may be in memory, where an fsync costs
     // nothing.
@@ -34,7 +34,6 @@ public final class TurnProcess {
                 TurnProcess.class.getName(),
                 contender.id,
                 directory.toString(),
-                warmUp.toString(),
                 measured.toString())
             .redirectError(ProcessBuilder.Redirect.INHERIT)
             .start();
@@ -65,12 +64,7 @@ public final class TurnProcess {
           failure.printStackTrace();
           System.exit(1);
         });
-    Turn turn =
-        Turn.take(
-            Contender.of(args[0]),
-            Path.of(args[1]),
-            Duration.parse(args[2]),
-            Duration.parse(args[3]));
+    Turn turn = Turn.take(Contender.of(args[0]), Path.of(args[1]), Duration.parse(args[2]));
     System.out.println(new Gson().toJson(turn));
   }
 }

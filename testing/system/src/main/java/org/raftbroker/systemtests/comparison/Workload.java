@@ -1,27 +1,57 @@
 package org.raftbroker.systemtests.comparison;
 
-/** What a load publishes and reads. */
-enum Workload {
-  OUTSTANDING_4096(4096, 1, 0),
-  OUTSTANDING_512(512, 1, 0),
-  OUTSTANDING_64(64, 1, 0),
-  OUTSTANDING_1(1, 1, 0),
-  /** Each of {@link #CALLER_COUNT} threads waits for the answer to its message. */
-  CALLERS(1, 24, 0),
-  SUBSCRIBERS(512, 1, 3),
-  MANY_SUBJECTS(4096, 1000, 0);
+/**
+ * What a load publishes and reads.
+ *
+ * @param outstanding most unacknowledged messages of a thread
+ * @param perSecond messages that are due each second, however slow the answers are (an open loop);
+ *     0 to publish as fast as the answers allow (a closed loop)
+ * @param hasRandomKeys whether each message has a UUID as its idempotency key
+ */
+record Workload(
+    Way way,
+    int outstanding,
+    int perSecond,
+    int bodyBytes,
+    int subjects,
+    int subscribers,
+    boolean hasRandomKeys) {
+  private static final int SMALL = 256;
+  private static final int LARGE = 16 << 10;
+
+  /** Some seconds of messages. A message that waits for room still counts from its due time. */
+  private static final int STEADY_OUTSTANDING = 4096;
 
   static final int CALLER_COUNT = 30;
 
-  /** Most unacknowledged messages of a thread. */
-  final int outstanding;
+  static final Workload STEADY_100 = steady(100, SMALL);
+  static final Workload STEADY_1000 = steady(1000, SMALL);
+  static final Workload STEADY_3000 = steady(3000, SMALL);
+  static final Workload STEADY_LARGE = steady(500, LARGE);
+  static final Workload CALLERS = new Workload(Way.CALLERS, 1, 0, SMALL, 24, 0, false);
+  static final Workload OUTSTANDING_512 = publisher(512, SMALL);
+  static final Workload OUTSTANDING_4096 = publisher(4096, SMALL);
+  static final Workload BODIES_1_KIB = publisher(4096, 1 << 10);
+  static final Workload BODIES_16_KIB = publisher(512, LARGE);
+  static final Workload SUBSCRIBERS = new Workload(Way.PUBLISHER, 512, 0, SMALL, 1, 3, false);
+  static final Workload RANDOM_KEYS = new Workload(Way.PUBLISHER, 4096, 0, SMALL, 1, 0, true);
+  static final Workload MANY_SUBJECTS = new Workload(Way.PUBLISHER, 4096, 0, SMALL, 1000, 0, false);
 
-  final int subjects;
-  final int subscribers;
+  /** How the messages reach the servers. */
+  enum Way {
+    /** One thread uses {@link Servers#publisher}. */
+    PUBLISHER,
+    /** Each of {@link #CALLER_COUNT} threads uses a {@link Servers#caller}. */
+    CALLERS,
+    /** One thread uses {@link Servers#callerOfOnly} for each server in turn. */
+    ALL_SERVERS
+  }
 
-  Workload(int outstanding, int subjects, int subscribers) {
-    this.outstanding = outstanding;
-    this.subjects = subjects;
-    this.subscribers = subscribers;
+  private static Workload steady(int perSecond, int bodyBytes) {
+    return new Workload(Way.ALL_SERVERS, STEADY_OUTSTANDING, perSecond, bodyBytes, 1000, 0, false);
+  }
+
+  private static Workload publisher(int outstanding, int bodyBytes) {
+    return new Workload(Way.PUBLISHER, outstanding, 0, bodyBytes, 1, 0, false);
   }
 }

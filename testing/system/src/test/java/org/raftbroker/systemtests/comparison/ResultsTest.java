@@ -32,15 +32,15 @@ class ResultsTest {
   @Test
   void aRatioIsBelowOneWhereRaftBrokerLoses() {
     assertThat(TWO_SYSTEMS.ratio(Row.OUTSTANDING_4096)).hasValue(0.5);
-    assertThat(TWO_SYSTEMS.ratio(Row.LATENCY)).hasValue(2);
+    assertThat(TWO_SYSTEMS.ratio(Row.P50_AT_100)).hasValue(2);
   }
 
   @Test
   void theTableHasASystemInEachColumnAndSaysWhichAreMissing() {
     assertThat(Table.markdown(TWO_SYSTEMS))
         .contains("|  | RaftBroker 1.0 | NATS JetStream 1.0 | RaftBroker : NATS with fsync |\n")
-        .contains("| publish, 4,096 outstanding | 20/s | 40/s | 0.50 |\n")
-        .contains("| publish, 1 outstanding, p50 | 20.0 ms | 40.0 ms | 2.00 |\n")
+        .contains("| 4,096 outstanding | 20/s | 40/s | 0.50 |\n")
+        .contains("| 100/s, p50 | 20.0 ms | 40.0 ms | 2.00 |\n")
         .contains("| rounds | 3 | 1 |  |\n")
         .contains(
             "Not measured: NATS JetStream with default settings, Kafka with default settings.");
@@ -68,16 +68,32 @@ class ResultsTest {
     String chart = Chart.svg(TWO_SYSTEMS);
 
     assertThat(chart)
-        .contains("<rect class=\"worse\" x=\"450.0\" y=\"70\" width=\"170.0\"")
-        .contains("<rect class=\"better\" x=\"620.0\" y=\"160\" width=\"170.0\"");
+        .contains("<rect class=\"worse\" x=\"450.0\" y=\"340\" width=\"170.0\"")
+        .contains("<rect class=\"better\" x=\"620.0\" y=\"70\" width=\"170.0\"");
+  }
+
+  @Test
+  void aRowThatASystemHasNoFigureForStaysEmpty() {
+    Turn nats = turn(Contender.NATS, 40);
+    nats.figures().remove(Row.WRITTEN);
+    Results results = new Results(List.of(turn(Contender.RAFTBROKER, 10), nats));
+
+    assertThat(Table.markdown(results)).contains(Row.WRITTEN.title + " | 10.0 |  |  |\n");
+    assertThat(Chart.svg(results)).doesNotContain(Row.WRITTEN.title);
+  }
+
+  @Test
+  void theSlowestSystemIsAtTheTopOfTheLatencyChart() {
+    assertThat(LatencyChart.svg(TWO_SYSTEMS))
+        .contains(">40 ms<", "points=\"80,50 176,50 390,50\"", "points=\"80,160 176,160 390,160\"");
   }
 
   @Test
   void withoutNatsThereIsNoRatioAndNoChart() {
     Results alone = new Results(List.of(turn(Contender.RAFTBROKER, 1)));
 
-    assertThat(alone.ratio(Row.LATENCY)).isEmpty();
-    assertThat(Table.markdown(alone)).contains("| publish, 4,096 outstanding | 1/s |  |\n");
+    assertThat(alone.ratio(Row.P50_AT_100)).isEmpty();
+    assertThat(Table.markdown(alone)).contains("| 4,096 outstanding | 1/s |  |\n");
     assertThatThrownBy(() -> Chart.svg(alone)).hasMessage("RaftBroker or NATS was not measured");
   }
 
@@ -94,6 +110,6 @@ class ResultsTest {
   private static Turn turn(Contender contender, double figure) {
     Map<Row, Double> figures = new EnumMap<>(Row.class);
     Arrays.stream(Row.values()).forEach(row -> figures.put(row, figure));
-    return new Turn(contender, "1.0", "2026-12-18", 2, 24, 0.25, 15, 10, figures);
+    return new Turn(contender, "1.0", "2026-12-18", 2, 24, 0.25, 10, figures);
   }
 }

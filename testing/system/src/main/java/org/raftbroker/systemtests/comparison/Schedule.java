@@ -1,0 +1,167 @@
+package org.raftbroker.systemtests.comparison;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.raftbroker.systemtests.comparison.Servers.Publishing;
+
+/**
+ * Runs the workloads of a turn, one after the other. All times are multiples of one unit, for which
+ * each closed loop is measured.
+ */
+final class Schedule {
+  /** Units of the warm-up with open loops, and again with closed loops. */
+  static final int WARM_UP_UNITS = 5;
+
+  /** Units of each open loop: its slowest hundredth needs many messages. */
+  static final int STEADY_UNITS = 6;
+
+  private static final int COLD_UNITS = 4;
+
+  /** How long a workload needs to reach its full rate after another one. */
+  private static final Duration SETTLE = Duration.ofMillis(500);
+
+  /**
+   * Workloads are measured in so many alternating slices. Otherwise, a merge of files or a slow
+   * moment of the machine would decide one row alone.
+   */
+  private static final int SLICES = 5;
+
+  private final Servers servers;
+  private final Duration unit;
+  private final Map<Workload.Way, List<Publishing>> threadsByWay =
+      new EnumMap<>(Workload.Way.class);
+  private final Map<Workload, Sample> samples = new HashMap<>();
+  private final Map<Row, Double> figures = new EnumMap<>(Row.class);
+
+  Schedule(Servers servers, Duration unit) {
+    this.servers = servers;
+    this.unit = unit;
+  }
+
+  /** Measures servers that have just started. */
+  Map<Row, Double> measureCold() throws Exception {
+    Sample first = run(Workload.STEADY_1000, Duration.ZERO, unit.multipliedBy(COLD_UNITS));
+    return Map.of(Row.P99_WHEN_COLD, first.millis(99));
+  }
+
+  /** Warms the servers up and measures all other rows; their data is in {@code directory}. */
+  Map<Row, Double> measureWarm(Path directory) throws Exception {
+    warmUp(List.of(Workload.STEADY_1000, Workload.STEADY_3000));
+    List<Workload> closed =
+        List.of(
+            Workload.CALLERS,
+            Workload.OUTSTANDING_512,
+            Workload.OUTSTANDING_4096,
+            Workload.SUBSCRIBERS,
+            Workload.BODIES_1_KIB,
+            Workload.BODIES_16_KIB);
+    warmUp(closed);
+    alternate(closed, unit);
+    alternate(
+        List.of(Workload.STEADY_100, Workload.STEADY_1000, Workload.STEADY_3000),
+        unit.multipliedBy(STEADY_UNITS));
+    // Each of the rest leaves files to merge, so it runs in one piece and pays for them itself.
+    measureLarge(directory);
+    samples.put(Workload.MANY_SUBJECTS, run(Workload.MANY_SUBJECTS, unit, unit));
+    if (servers.acceptsKeys()) {
+      figures.put(Row.RANDOM_KEYS, run(Workload.RANDOM_KEYS, unit, unit).acknowledgedPerSecond());
+    }
+    addLatencies(Workload.STEADY_100, Row.P50_AT_100, Row.P99_AT_100);
+    addLatencies(Workload.STEADY_1000, Row.P50_AT_1000, Row.P99_AT_1000);
+    addLatencies(Workload.STEADY_3000, Row.P50_AT_3000, Row.P99_AT_3000);
+    addRates();
+    return figures;
+  }
+
+  private void warmUp(List<Workload> workloads) throws Exception {
+    Duration each = unit.multipliedBy(WARM_UP_UNITS).dividedBy(workloads.size());
+    for (Workload workload : workloads) {
+      var unused = run(workload, Duration.ZERO, each);
+    }
+  }
+
+  private void alternate(List<Workload> workloads, Duration each) throws Exception {
+    long slices = Math.min(SLICES, unit.toSeconds());
+    for (int slice = 0; slice < slices; slice++) {
+      for (Workload workload : workloads) {
+        samples.merge(workload, run(workload, SETTLE, each.dividedBy(slices)), Sample::plus);
+      }
+    }
+  }
+
+  private void measureLarge(Path directory) throws Exception {
+    OptionalLong before = DiskStat.bytesWritten(directory);
+    Sample large = run(Workload.STEADY_LARGE, Duration.ZERO, unit.multipliedBy(STEADY_UNITS));
+    figures.put(Row.P99_OF_LARGE, large.millis(99));
+    if (before.isPresent()) {
+      double written = DiskStat.bytesWritten(directory).orElseThrow() - before.getAsLong();
+      long bodyBytes = large.acknowledged() * Workload.STEADY_LARGE.bodyBytes();
+      figures.put(Row.WRITTEN, written / bodyBytes / Servers.COUNT);
+    }
+  }
+
+  private void addLatencies(Workload workload, Row p50, Row p99) {
+    figures.put(p50, sample(workload).millis(50));
+    figures.put(p99, sample(workload).millis(99));
+  }
+
+  private void addRates() {
+    Map.of(
+            Row.CALLERS, Workload.CALLERS,
+            Row.OUTSTANDING_512, Workload.OUTSTANDING_512,
+            Row.OUTSTANDING_4096, Workload.OUTSTANDING_4096,
+            Row.BODIES_1_KIB, Workload.BODIES_1_KIB,
+            Row.BODIES_16_KIB, Workload.BODIES_16_KIB,
+            Row.MANY_SUBJECTS, Workload.MANY_SUBJECTS)
+        .forEach((row, workload) -> figures.put(row, sample(workload).acknowledgedPerSecond()));
+    Sample read = sample(Workload.SUBSCRIBERS);
+    figures.put(Row.DELIVERED, read.delivered() / read.seconds());
+    Sample full = sample(Workload.OUTSTANDING_4096);
+    figures.put(Row.CPU, full.cpuSeconds() * 1e6 / full.acknowledged());
+    long resident = samples.values().stream().mapToLong(Sample::residentBytes).max().orElseThrow();
+    figures.put(Row.MEMORY, resident / (double) (1 << 20));
+  }
+
+  private Sample sample(Workload workload) {
+    return Objects.requireNonNull(samples.get(workload));
+  }
+
+  private Sample run(Workload workload, Duration before, Duration measured) throws Exception {
+    List<Publishing> threads = threadsByWay.get(workload.way());
+    if (threads == null) {
+      threads = connect(workload.way());
+      threadsByWay.put(workload.way(), threads);
+    }
+    return new Load(servers, workload).run(threads, before, measured);
+  }
+
+  /** Returns what each thread of the load publishes with. */
+  private List<Publishing> connect(Workload.Way way) throws Exception {
+    if (way == Workload.Way.PUBLISHER) {
+      return List.of(servers.publisher());
+    }
+    List<Publishing> callers = new ArrayList<>();
+    for (int server = 0; server < Servers.COUNT; server++) {
+      callers.add(
+          way == Workload.Way.CALLERS ? servers.caller(server) : servers.callerOfOnly(server));
+    }
+    if (way == Workload.Way.CALLERS) {
+      return IntStream.range(0, Workload.CALLER_COUNT)
+          .mapToObj(i -> callers.get(i % Servers.COUNT))
+          .toList();
+    }
+    AtomicInteger sent = new AtomicInteger();
+    return List.of(
+        (subject, body, key) ->
+            callers.get(sent.getAndIncrement() % Servers.COUNT).publish(subject, body, key));
+  }
+}
