@@ -47,6 +47,13 @@ final class RaftSettings {
   /** Smaller files would be opened and closed all the time. */
   private static final int MIN_SEGMENT_BYTES = 256 << 10;
 
+  /**
+   * Ratis extends a file by so many zeros, or by an entry if that is larger. An fsync within the
+   * zeros need not record a new size, which halves its time. But zeros that reach the disk before
+   * their entries are written twice, and delay the entry that they go with.
+   */
+  private static final int PREALLOCATED_BYTES = 64 << 10;
+
   private static final int SNAPSHOT_CHUNK_BYTES = 1 << 20;
 
   private RaftSettings() {}
@@ -67,7 +74,7 @@ final class RaftSettings {
     Log.setCorruptionPolicy(properties, Log.CorruptionPolicy.EXCEPTION);
     int segmentBytes = segmentBytes(config, shards);
     Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segmentBytes));
-    Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segmentBytes));
+    Log.setPreallocatedSize(properties, SizeInBytes.valueOf(PREALLOCATED_BYTES));
     // Followers are sent entries from this cache; older entries are read from the file.
     Log.setSegmentCacheNumMax(properties, CLOSED_SEGMENTS_IN_MEMORY);
     Log.setSegmentCacheSizeMax(
