@@ -2,7 +2,6 @@ package org.raftbroker.raft;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -29,7 +28,6 @@ final class EntryQueue {
 
   // All guarded by "this".
   private final Deque<Waiting> waiting = new ArrayDeque<>();
-  private final Linger linger;
   private long waitingBytes;
   private int inFlight;
 
@@ -38,7 +36,6 @@ final class EntryQueue {
     this.log = log;
     this.shared = shared;
     this.maxEntryBytes = shared.groupCommit().maxBatchBytes();
-    this.linger = new Linger(shared.timer(), this::proposeWaiting);
   }
 
   /**
@@ -83,9 +80,6 @@ final class EntryQueue {
    */
   private List<Proposed> proposeWhatMayGo() {
     List<Proposed> proposed = new ArrayList<>(1);
-    if (inFlight == 0 && !waiting.isEmpty() && linger.goesOn(messages(waiting), waitingBytes)) {
-      return proposed;
-    }
     while (!waiting.isEmpty()
         && (inFlight == 0 || (waitingBytes >= maxEntryBytes && inFlight < MAX_FULL_IN_FLIGHT))) {
       List<Waiting> entry = takeEntry();
@@ -128,11 +122,8 @@ final class EntryQueue {
 
   private void finish(
       Proposed done, @Nullable List<Outcome> outcomes, @Nullable Throwable failure) {
-    List<Proposed> proposed;
     synchronized (this) {
       inFlight--;
-      linger.answered(messages(done.entry), messages(waiting), done.startNanos);
-      proposed = proposeWhatMayGo();
     }
     if (outcomes != null) {
       observe(done);
@@ -143,21 +134,21 @@ final class EntryQueue {
       Throwable cause = failure == null ? new IllegalStateException("no outcomes") : failure;
       done.entry.forEach(one -> one.outcome.completeExceptionally(cause));
     }
-    proposed.forEach(this::follow);
+    // Last, because this node's group commit adds its next submission as soon as it has the
+    // outcome.
+    // That would otherwise miss the next entry by microseconds.
+    proposeWaiting();
   }
 
   private void observe(Proposed done) {
-    int bytes = done.entry.stream().mapToInt(Waiting::bytes).sum();
-    long nanos = shared.timer().nanoTime() - done.startNanos;
-    shared.observer().onCommitted(shard, messages(done.entry), bytes, nanos);
-  }
-
-  private static int messages(Collection<Waiting> submissions) {
     int messages = 0;
-    for (Waiting one : submissions) {
+    int bytes = 0;
+    for (Waiting one : done.entry) {
       messages += one.submission.command().messageCount();
+      bytes += one.bytes;
     }
-    return messages;
+    long nanos = shared.timer().nanoTime() - done.startNanos;
+    shared.observer().onCommitted(shard, messages, bytes, nanos);
   }
 
   private record Waiting(Submission submission, int bytes, CompletableFuture<Outcome> outcome) {}

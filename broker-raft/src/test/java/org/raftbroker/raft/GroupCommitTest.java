@@ -116,6 +116,24 @@ class GroupCommitTest {
   }
 
   @Test
+  void aSubmissionThatFollowsAnOutcomeSharesTheNextEntry() throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      log.goDeaf();
+      EntryQueue entries =
+          new EntryQueue(
+              0, log, SharedParts.of("n1", PATIENT, NOBODY, shard -> List.of(), timer, 5_000));
+      Submission any = new Submission(Submission.NO_ORIGIN, 0, new ReserveIds(ORDERS, 1));
+      var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
+      var unusedForwarded = entries.add(any);
+
+      log.hearAgain();
+
+      assertThat(log.entrySizes).containsExactly(1, 2);
+    }
+  }
+
+  @Test
   void whatWaitsIsBounded() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
@@ -220,6 +238,7 @@ class GroupCommitTest {
     private long lastIndex = -1;
     private boolean deaf;
     private final List<CompletableFuture<List<Outcome>>> unheard = new ArrayList<>();
+    final List<Integer> entrySizes = new ArrayList<>();
     int failures;
 
     UnreliableLog(RocksShardStore store, long seed) {
@@ -230,6 +249,7 @@ class GroupCommitTest {
     @Override
     public synchronized CompletableFuture<List<Outcome>> append(List<Submission> submissions) {
       CompletableFuture<List<Outcome>> answer = new CompletableFuture<>();
+      entrySizes.add(submissions.size());
       if (deaf) {
         unheard.add(answer);
         return answer;

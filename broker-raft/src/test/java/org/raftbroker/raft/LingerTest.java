@@ -26,15 +26,33 @@ class LingerTest {
 
   @Test
   void messagesWaitUntilAllCallersAreBack() throws Exception {
-    linger.answered(3, 2, now - 2 * MILLIS);
-    assertThat(linger.goesOn(4, 1_200)).isTrue();
-    assertThat(linger.goesOn(5, 1_500)).isFalse();
+    linger.answered(8, 2, now - 2 * MILLIS);
+    assertThat(linger.goesOn(9, 2_700)).isTrue();
+    assertThat(linger.goesOn(10, 3_000)).isFalse();
     assertThat(over.await(30, TimeUnit.SECONDS)).as("the timer sends what waits").isTrue();
+  }
+
+  /** Every round once waited for callers that were not coming, which doubled the latency. */
+  @Test
+  void messagesThatArriveAtTheirOwnPaceWaitOnlyInRareTrials() {
+    int waits = 0;
+    for (int round = 0; round < 160; round++) {
+      linger.answered(6, 6, now - 2 * MILLIS);
+      waits += linger.goesOn(6, 1_800) ? 1 : 0;
+    }
+
+    assertThat(waits).isEqualTo(10);
+  }
+
+  @Test
+  void aFewMessagesThatMetByChanceDelayNoOther() {
+    linger.answered(3, 0, now - 2 * MILLIS);
+    assertThat(linger.goesOn(1, 300)).isFalse();
   }
 
   @Test
   void theyWaitNoLongerThanTheLastEntryTook() {
-    linger.answered(3, 2, now - 2 * MILLIS);
+    linger.answered(8, 2, now - 2 * MILLIS);
     now += 2 * MILLIS - 1;
     assertThat(linger.goesOn(4, 1_200)).isTrue();
     now += 1;
@@ -43,14 +61,14 @@ class LingerTest {
 
   @Test
   void aSlowEntryDelaysTheNextByMillisecondsOnly() {
-    linger.answered(3, 2, now - 10_000 * MILLIS);
+    linger.answered(8, 2, now - 10_000 * MILLIS);
     now += 5 * MILLIS;
     assertThat(linger.goesOn(4, 1_200)).isFalse();
   }
 
   @Test
   void aLargeEntryLeavesAtOnce() {
-    linger.answered(6, 2, now - 2 * MILLIS);
+    linger.answered(8, 2, now - 2 * MILLIS);
     assertThat(linger.goesOn(4, 16 << 10)).isFalse();
   }
 }
