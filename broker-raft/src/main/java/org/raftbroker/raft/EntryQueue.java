@@ -134,9 +134,8 @@ final class EntryQueue {
       Throwable cause = failure == null ? new IllegalStateException("no outcomes") : failure;
       done.entry.forEach(one -> one.outcome.completeExceptionally(cause));
     }
-    // Last, because this node's group commit adds its next submission as soon as it has the
-    // outcome.
-    // That would otherwise miss the next entry by microseconds.
+    // Last, because this node's group commit adds its next submission when it gets the outcome.
+    // That submission would otherwise miss the next entry by microseconds.
     proposeWaiting();
   }
 

@@ -7,6 +7,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -105,8 +106,8 @@ final class PlantedBugsTest {
     Object search =
         new BuggyClasses(directory)
             .loadClass(FirstFailure.class.getName())
-            .getConstructor()
-            .newInstance();
+            .getConstructor(String.class)
+            .newInstance(bug.failure);
 
     assertThat(String.valueOf(((Supplier<?>) search).get())).containsPattern(bug.failure);
   }
@@ -133,18 +134,23 @@ final class PlantedBugsTest {
     assertThat(status).as("the compiler's exit code").isZero();
   }
 
-  /** Describes the first of a thousand seeds that fails. */
-  public static final class FirstFailure implements Supplier<String> {
+  /**
+   * Describes the first of a thousand seeds whose failure contains a pattern. A bug may break
+   * several rules, and any change of timing decides anew which one comes first.
+   */
+  public record FirstFailure(String pattern) implements Supplier<String> {
     @Override
     public String get() {
       for (long seed = 1; seed <= 1_000; seed++) {
         Throwable failure = Simulation.run(seed, line -> {}).failure();
         if (failure != null) {
           System.out.println("seed " + seed + ": " + failure);
-          return failure.toString();
+          if (Pattern.compile(pattern).matcher(failure.toString()).find()) {
+            return failure.toString();
+          }
         }
       }
-      return "no seed fails";
+      return "no seed breaks that rule";
     }
   }
 
