@@ -651,8 +651,16 @@ final class DispatcherTest {
     await().atMost(BOUND).until(() -> describe().getInFlight() >= 4);
     assertThat(describe().getInFlight()).isEqualTo(4);
     frozenNanos.set(0);
-    workers.forEach(worker -> worker.settle(worker.next(), DEAD_LETTER));
-    assertThat(describe().getGroup().getDeadLetters()).isEqualTo(6);
+    // Any worker with room may get the rest, also one that has just settled a message.
+    await()
+        .atMost(BOUND)
+        .until(
+            () -> {
+              workers.stream()
+                  .filter(worker -> !worker.runs.isEmpty())
+                  .forEach(worker -> worker.settle(worker.next(), DEAD_LETTER));
+              return describe().getGroup().getDeadLetters() == 6;
+            });
   }
 
   /** A resend weighed 50 bytes, so one log entry could publish any number of large letters. */
