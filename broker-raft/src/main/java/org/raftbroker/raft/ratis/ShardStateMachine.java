@@ -19,6 +19,7 @@ import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.exceptions.GroupMismatchException;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.CommitSignal;
 import org.apache.ratis.server.impl.UnappliedEntries;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -58,6 +59,7 @@ final class ShardStateMachine extends BaseStateMachine {
   final RatisReplica replica;
   private final ApplyListener listener;
   private volatile boolean stopped; // after a failure, or closed
+  private boolean hasOwnCommitSignal; // only touched on the apply thread
   private final SnapshotDirectory snapshots = new SnapshotDirectory(this::verifyBeforeSending);
 
   // Written on the apply thread, read by the thread that decides when to take a snapshot.
@@ -214,12 +216,21 @@ final class ShardStateMachine extends BaseStateMachine {
     LogEntryProto logEntry = transaction.getLogEntry();
     isApplying = true;
     try {
+      replaceCommitSignalOnce();
       return CompletableFuture.completedFuture(apply(logEntry, transaction));
     } catch (RuntimeException | Error e) {
       fail("log entry " + logEntry.getIndex() + " cannot be applied", e);
       throw e;
     } finally {
       isApplying = false;
+    }
+  }
+
+  private void replaceCommitSignalOnce() {
+    RaftServer.Division division = hasOwnCommitSignal ? null : division();
+    if (division != null) {
+      CommitSignal.install(division);
+      hasOwnCommitSignal = true;
     }
   }
 

@@ -1,0 +1,30 @@
+package org.apache.ratis.server.impl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.util.AwaitForSignal;
+import org.junit.jupiter.api.Test;
+
+/** At 1,000 publishes a second, a lost signal stopped the leader for 100 ms every few seconds. */
+class CommitSignalTest {
+  @Test
+  void signalsBeforeAWaitEndThatWaitAndNoOther() throws InterruptedException {
+    AwaitForSignal commits = new CommitSignal();
+
+    commits.signal();
+    commits.signal();
+
+    assertThat(commits.await(1, TimeUnit.MILLISECONDS)).isTrue();
+    assertThat(commits.await(1, TimeUnit.MILLISECONDS)).isFalse();
+  }
+
+  @Test
+  void ratisStillLosesASignalBeforeAWait() throws InterruptedException {
+    AwaitForSignal commits = new AwaitForSignal("Ratis");
+
+    commits.signal();
+
+    assertThat(commits.await(1, TimeUnit.MILLISECONDS)).as("else delete CommitSignal").isFalse();
+  }
+}
