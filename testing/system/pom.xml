@@ -275,6 +275,7 @@
           <environmentVariables>
             <!-- Of the nodes. -->
             <BROKER_JAVA_OPTS>${tests.java.options}</BROKER_JAVA_OPTS>
+            <BROKER_NODE_WARMUP>0s</BROKER_NODE_WARMUP>
           </environmentVariables>
           <trimStackTrace>false</trimStackTrace>
         </configuration>

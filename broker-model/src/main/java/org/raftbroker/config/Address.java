@@ -60,6 +60,11 @@ public record Address(String host, int port) {
     return WILDCARDS.contains(host);
   }
 
+  /** Returns where this machine reaches a program that listens at this address. */
+  public Address fromThisMachine() {
+    return isWildcard() ? new Address(host.indexOf(':') < 0 ? "127.0.0.1" : "::1", port) : this;
+  }
+
   /** Returns whether only this machine can reach the address, without a DNS lookup. */
   public boolean isLoopback() {
     return isLoopback(host);

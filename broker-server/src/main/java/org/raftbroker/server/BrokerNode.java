@@ -117,6 +117,7 @@ public final class BrokerNode {
   private final Scheduler upkeep = scheduler.fork("upkeep", 6);
 
   private final CatchUp catchUp;
+  private final WarmUp warmUp;
   private volatile boolean started;
   private volatile boolean stopping;
 
@@ -181,6 +182,12 @@ public final class BrokerNode {
             clock::stampMillis,
             sharedStorage == null ? null : sharedStorage.forShards());
     catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(map, shard));
+    Address ownPort = config.listen().grpc().fromThisMachine();
+    warmUp =
+        new WarmUp(
+            config.node().warmUp(),
+            ratis.shards(),
+            () -> loops.connect(PortTls.toPeer(own, self.id(), ownPort)).build());
     feeds = new PeerFeeds(directory, peers, loops);
     delivery =
         new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, scheduler, metrics);
@@ -352,6 +359,9 @@ public final class BrokerNode {
 
   private synchronized boolean checkReadiness() {
     catchUp.check();
+    if (catchUp.behind().isEmpty()) {
+      warmUp.begin(upkeep);
+    }
     boolean ready = readiness().ready();
     grpc.serving(ready);
     return ready;
@@ -418,6 +428,9 @@ public final class BrokerNode {
     }
     for (int behind : catchUp.behind()) {
       reasons.add("shard " + behind + " is catching up after the start");
+    }
+    if (reasons.isEmpty() && !warmUp.isOver()) {
+      reasons.add("the node is warming up");
     }
     boolean ready = reasons.isEmpty();
     // Full disks leave a node ready, so that workers, readers and purges still reach it.

@@ -84,15 +84,15 @@ final class DevNode {
             name: dev
             members:
               - {id: n1, grpc: '%s', raft: '127.0.0.1:%s', http: '%s'}
-          node: {id: n1, dataDir: '%s'}
+          node: {id: n1, dataDir: '%s', warmUp: 0s}
           listen: {grpc: '%s', http: '%s'}
           security: {insecure: %s}
           raft: {electionTimeout: 200ms}
           """
           .formatted(
-              reachable(grpc),
+              grpc.fromThisMachine(),
               forRaft.getLocalPort(),
-              reachable(http),
+              http.fromThisMachine(),
               directory.toString().replace("'", "''"),
               grpc,
               http,
@@ -102,10 +102,6 @@ final class DevNode {
 
   private static ServerSocket anyPort() throws IOException {
     return new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-  }
-
-  private static Address reachable(Address listen) {
-    return listen.isWildcard() ? new Address("127.0.0.1", listen.port()) : listen;
   }
 
   /** Returns what a new user needs to know. Test fixtures read the address in the first line. */

@@ -1,6 +1,7 @@
 package org.raftbroker.server.config;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,8 +19,13 @@ import org.raftbroker.server.membership.Member;
  * @param dataDir the directory for the Raft log and the store; created if it does not exist. A
  *     relative path starts at the working directory of the process
  * @param addresses those that are given here, by their keys
+ * @param warmUp most time for compiling the code of a publish before the node reports that it is
+ *     ready; 0 s to 1 m, default 5 s
  */
-public record NodeIdentity(String id, Path dataDir, Map<String, Address> addresses) {
+public record NodeIdentity(
+    String id, Path dataDir, Map<String, Address> addresses, Duration warmUp) {
+  private static final Duration DEFAULT_WARM_UP = Duration.ofSeconds(5);
+
   static NodeIdentity read(ConfigSection yaml) {
     String id = yaml.text("id", "");
     if (id.isEmpty()) {
@@ -33,7 +39,9 @@ public record NodeIdentity(String id, Path dataDir, Map<String, Address> address
     for (String key : List.of("grpc", "raft", "http", "gossip")) {
       Addresses.readAdvertised(yaml, key).ifPresent(address -> addresses.put(key, address));
     }
-    return new NodeIdentity(id, dataDir, addresses);
+    Duration warmUp =
+        yaml.duration("warmUp", DEFAULT_WARM_UP, Duration.ZERO, Duration.ofMinutes(1));
+    return new NodeIdentity(id, dataDir, addresses, warmUp);
   }
 
   /** Returns this node as a member with the addresses given here; empty if one is missing. */

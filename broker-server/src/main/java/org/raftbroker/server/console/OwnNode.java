@@ -43,11 +43,9 @@ public final class OwnNode implements AutoCloseable {
 
   /** Creates a client for the address on which the node listens for gRPC. */
   public OwnNode(NodeCredentials own, Address listen, int maxMessageBytes, EventLoops loops) {
-    String loopback = listen.host().indexOf(':') < 0 ? "127.0.0.1" : "::1";
-    String host = listen.isWildcard() ? loopback : listen.host();
     this.channel =
         loops
-            .connect(PortTls.toSelf(own, new Address(host, listen.port())))
+            .connect(PortTls.toSelf(own, listen.fromThisMachine()))
             .maxInboundMessageSize(maxMessageBytes)
             .build();
     this.authorization = "";

@@ -60,7 +60,8 @@ class NodeConfigTest {
     assertThat(config.cassandra()).isEqualTo(CassandraConfig.DEFAULT);
     assertThat(config.postgres()).isEqualTo(PostgresConfig.DEFAULT);
     assertThat(config.shutdown()).isEqualTo(new ShutdownConfig(Duration.ofSeconds(20)));
-    assertThat(config.node()).isEqualTo(new NodeIdentity("n1", Path.of("./data/n1"), Map.of()));
+    assertThat(config.node())
+        .isEqualTo(new NodeIdentity("n1", Path.of("./data/n1"), Map.of(), Duration.ofSeconds(5)));
     assertThat(config.self())
         .isEqualTo(
             new Member(
