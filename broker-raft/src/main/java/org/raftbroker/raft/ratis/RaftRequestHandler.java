@@ -63,7 +63,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
   private final Map<RaftServer.Division, Object> writes =
       Collections.synchronizedMap(new WeakHashMap<>());
 
-  /** Only groups that have {@code started} are given entries. */
+  /** Only groups that have {@code started} are given entries and snapshots. */
   RaftRequestHandler(
       RaftServer server,
       CatchUpPace pace,
@@ -115,11 +115,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
     in.enableAliasing(true);
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(in);
     requireSender(from, request.getServerRequest());
-    RaftGroupId group = ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId());
-    if (!started.test(group)) {
-      // Ratis would refuse it as well, but log an error with a stack trace.
-      throw new ServerNotReadyException(server.getId() + " does not run this shard");
-    }
+    RaftGroupId group = startedGroup(request.getServerRequest());
     if (request.getEntriesCount() > 0) {
       pace.awaitEntries(group, bytes.length);
     }
@@ -127,6 +123,18 @@ final class RaftRequestHandler implements RpcServer.Answers {
     synchronized (lock(division)) {
       return written(division, server.appendEntriesAsync(request));
     }
+  }
+
+  /**
+   * Refuses a request for a group that has not started. Ratis would log a stack trace for entries,
+   * and a snapshot would make the start fail.
+   */
+  private RaftGroupId startedGroup(RaftRpcRequestProto header) throws IOException {
+    RaftGroupId group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
+    if (!started.test(group)) {
+      throw new ServerNotReadyException(server.getId() + " does not run this shard");
+    }
+    return group;
   }
 
   private Object lock(RaftServer.Division division) {
@@ -159,8 +167,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
   private MessageLite install(String from, InstallSnapshotRequestProto request) throws IOException {
     requireSender(from, request.getServerRequest());
     pace.awaitSnapshot(request.getSerializedSize());
-    RaftServer.Division division =
-        server.getDivision(ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId()));
+    RaftServer.Division division = server.getDivision(startedGroup(request.getServerRequest()));
     synchronized (lock(division)) {
       if (request.getSnapshotChunk().getRequestIndex() == 0) {
         SnapshotDirectory.deleteInterrupted(division.getRaftStorage());

@@ -30,11 +30,12 @@ final class RaftRequestHandlerTest {
   private final AtomicInteger arrived = new AtomicInteger();
   private final CompletableFuture<AppendEntriesReplyProto> written = new CompletableFuture<>();
   private boolean alive = true;
+  private boolean started = true;
   private final RaftRequestHandler answers =
       new RaftRequestHandler(
           server(),
           new CatchUpPace(1 << 20, group -> false),
-          group -> true,
+          group -> started,
           group -> {
             throw new AssertionError("nobody votes");
           },
@@ -68,6 +69,17 @@ final class RaftRequestHandlerTest {
         .hasMessageContaining("closed before the entries were written");
   }
 
+  /** A snapshot that arrived during a replica's start made the start fail. */
+  @Test
+  void aGroupThatIsStartingIsGivenNeitherEntriesNorASnapshot() {
+    started = false;
+
+    for (RaftMethod method : List.of(RaftMethod.APPEND, RaftMethod.INSTALL)) {
+      assertThatThrownBy(() -> answers.answer("n1", method.number, REQUEST))
+          .hasMessage("n2 does not run this shard");
+    }
+  }
+
   @Test
   void aRequestInTheNameOfAnotherNodeIsRefused() {
     for (RaftMethod method :
@@ -98,6 +110,7 @@ final class RaftRequestHandlerTest {
         (self, method, arguments) ->
             switch (method.getName()) {
               case "getDivision" -> division;
+              case "getId" -> RaftPeerId.valueOf("n2");
               case "appendEntriesAsync" -> {
                 arrived.incrementAndGet();
                 yield written;

@@ -195,7 +195,9 @@ public final class ClusterJoin {
     while (root.getCause() != null) {
       root = root.getCause();
     }
-    return String.valueOf(root.getMessage());
+    return root instanceof TimeoutException
+        ? "no answer in time"
+        : String.valueOf(root.getMessage());
   }
 
   private ClusterMap withSelf(ClusterMap map) {
