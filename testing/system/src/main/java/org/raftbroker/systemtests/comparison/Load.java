@@ -64,6 +64,8 @@ final class Load {
     for (Thread thread : threads) {
       thread.join();
     }
+    // Only now, because the messages that were unanswered at the end may be the slowest.
+    sample.micros().add(micros.getIntervalHistogram());
     subscribers.forEach(Servers.Subscriber::close);
     if (failure.get() != null) {
       throw new IllegalStateException(workload + ": a message failed", failure.get());

@@ -66,6 +66,7 @@ final class Schedule {
             Workload.BODIES_16_KIB);
     warmUp(closed);
     alternate(closed, unit);
+    var unused = run(Workload.STEADY_1000, Duration.ZERO, unit); // until their files are merged
     alternate(
         List.of(Workload.STEADY_100, Workload.STEADY_1000, Workload.STEADY_3000),
         unit.multipliedBy(STEADY_UNITS));
@@ -73,7 +74,8 @@ final class Schedule {
     measureLarge(directory);
     samples.put(Workload.MANY_SUBJECTS, run(Workload.MANY_SUBJECTS, unit, unit));
     if (servers.acceptsKeys()) {
-      figures.put(Row.RANDOM_KEYS, run(Workload.RANDOM_KEYS, unit, unit).acknowledgedPerSecond());
+      samples.put(Workload.RANDOM_KEYS, run(Workload.RANDOM_KEYS, unit, unit));
+      figures.put(Row.RANDOM_KEYS, sample(Workload.RANDOM_KEYS).acknowledgedPerSecond());
     }
     addLatencies(Workload.STEADY_100, Row.P50_AT_100, Row.P99_AT_100);
     addLatencies(Workload.STEADY_1000, Row.P50_AT_1000, Row.P99_AT_1000);
@@ -101,6 +103,7 @@ final class Schedule {
   private void measureLarge(Path directory) throws Exception {
     OptionalLong before = DiskStat.bytesWritten(directory);
     Sample large = run(Workload.STEADY_LARGE, Duration.ZERO, unit.multipliedBy(STEADY_UNITS));
+    samples.put(Workload.STEADY_LARGE, large);
     figures.put(Row.P99_OF_LARGE, large.millis(99));
     if (before.isPresent()) {
       double written = DiskStat.bytesWritten(directory).orElseThrow() - before.getAsLong();
