@@ -359,12 +359,12 @@ public final class BrokerNode {
 
   private synchronized boolean checkReadiness() {
     catchUp.check();
-    if (catchUp.behind().isEmpty()) {
+    Readiness now = readiness();
+    if (now.reasons().contains(WarmUp.REASON)) {
       warmUp.begin(upkeep);
     }
-    boolean ready = readiness().ready();
-    grpc.serving(ready);
-    return ready;
+    grpc.serving(now.ready());
+    return now.ready();
   }
 
   /**
@@ -430,7 +430,7 @@ public final class BrokerNode {
       reasons.add("shard " + behind + " is catching up after the start");
     }
     if (reasons.isEmpty() && !warmUp.isOver()) {
-      reasons.add("the node is warming up");
+      reasons.add(WarmUp.REASON);
     }
     boolean ready = reasons.isEmpty();
     // Full disks leave a node ready, so that workers, readers and purges still reach it.

@@ -1,6 +1,5 @@
 package org.raftbroker.server;
 
-import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
 import io.grpc.ManagedChannel;
 import io.grpc.health.v1.HealthCheckRequest;
@@ -14,7 +13,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
@@ -31,10 +29,11 @@ import org.slf4j.LoggerFactory;
 final class WarmUp {
   private static final Logger log = LoggerFactory.getLogger(WarmUp.class);
 
+  /** Why the node is not ready, if nothing else is the matter. */
+  static final String REASON = "the node is warming up";
+
   /** Java compiles a method after 200 calls. Each round is at least one log entry. */
   private static final int ROUNDS = 250;
-
-  private static final int CALLS_PER_ROUND = 2;
 
   /** No subject ever reaches the id that this message expects. */
   private static final NewMessage REFUSED =
@@ -71,37 +70,39 @@ final class WarmUp {
 
   private void run(Scheduler clock) {
     long beganNanos = clock.nanoTime();
-    long deadlineNanos = beganNanos + limit.toNanos();
     ManagedChannel channel = ownPort.get();
-    int round = 0;
+    int answered = 0;
     try {
-      for (; round < ROUNDS && clock.nanoTime() - deadlineNanos < 0; round++) {
-        for (Future<?> answer : send(channel, shards.get(round % shards.size()))) {
-          answer.get(deadlineNanos - clock.nanoTime(), TimeUnit.NANOSECONDS);
+      for (int round = 0; round < ROUNDS; round++) {
+        try {
+          for (Future<?> answer : send(channel, shards.get(round % shards.size()))) {
+            answer.get(beganNanos + limit.toNanos() - clock.nanoTime(), TimeUnit.NANOSECONDS);
+          }
+          answered++;
+        } catch (ExecutionException e) {
+          // Full disks, for example. Another shard may still answer.
+          log.atDebug().setCause(e).log("round of the warm-up failed");
         }
       }
-    } catch (ExecutionException | TimeoutException e) {
-      // Full disks, for example. A cold node is slow, but works.
-      log.atDebug().setCause(e).log("warm-up ended early");
+    } catch (TimeoutException e) {
+      log.atDebug().log("warm-up reached node.warmUp"); // a cold node is slow, but works
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
       channel.shutdownNow();
+      log.atInfo()
+          .addKeyValue("rounds", answered + "/" + ROUNDS)
+          .addKeyValue("millis", TimeUnit.NANOSECONDS.toMillis(clock.nanoTime() - beganNanos))
+          .log("warm-up ended");
       isOver = true;
     }
-    log.atInfo()
-        .addKeyValue("rounds", round)
-        .addKeyValue("millis", TimeUnit.NANOSECONDS.toMillis(clock.nanoTime() - beganNanos))
-        .log("node warmed up");
   }
 
   private static List<Future<?>> send(ManagedChannel channel, Shard shard) {
     HealthGrpc.HealthFutureStub health = HealthGrpc.newFutureStub(channel);
     return List.of(
         shard.publish(List.of(REFUSED)),
-        Futures.allAsList(
-            Stream.generate(() -> health.check(HealthCheckRequest.getDefaultInstance()))
-                .limit(CALLS_PER_ROUND)
-                .toList()));
+        health.check(HealthCheckRequest.getDefaultInstance()),
+        health.check(HealthCheckRequest.getDefaultInstance()));
   }
 }

@@ -54,6 +54,7 @@ import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.proto.cluster.ClusterGrpc;
 import org.raftbroker.proto.peer.PeerGrpc;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.NodePlace;
@@ -75,6 +76,19 @@ class SecuredPortsTest {
   @AfterAll
   static void stop() {
     cluster.close();
+  }
+
+  @Test
+  void nodeAdmitsItsOwnWarmUpWhichStoresNothing() {
+    BrokerProcess node = cluster.nodes.node(2);
+    node.kill();
+    node.environment().put("BROKER_NODE_WARMUP", "1m");
+
+    cluster.nodes.restart(2);
+
+    assertThat(node.log()).contains("warm-up ended rounds=250/250");
+    assertThat(cluster.administer("subjects list")).doesNotContain("warm-up");
+    cluster.nodes.awaitWhole();
   }
 
   @Test
