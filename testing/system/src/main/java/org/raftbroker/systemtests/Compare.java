@@ -32,7 +32,7 @@ import picocli.CommandLine.Option;
     description = {
       "Measures RaftBroker and other brokers in turns on this machine, and writes"
           + " docs/performance.md, its charts, and performance.jsonl.",
-      "A turn takes nine minutes and up to 25 GB of disk."
+      "A turn takes nine minutes and about 15 GB of disk."
     })
 public final class Compare implements Callable<Integer> {
   private static final Path DOCS = ServerProgram.launcher().resolveSibling("../docs").normalize();
