@@ -2,6 +2,7 @@ package org.raftbroker.cli;
 
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -12,6 +13,7 @@ import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
+import org.raftbroker.proto.admin.DescribeClusterRequest;
 import org.raftbroker.proto.admin.MoveReplica;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import picocli.CommandLine.Command;
@@ -20,17 +22,20 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Shows the whole cluster. Its subcommands move replicas and leaders. */
+/** Shows the whole cluster. Its subcommands move replicas and leaders, and finalize upgrades. */
 @Command(
     name = "cluster",
     description = {
-      "Shows members, shards, leaders, moving replicas, the lag of replicas and of the archive,"
+      "Shows members, versions, shards, leaders, moving replicas, the lag of replicas and of the archive,"
           + " and problems.",
-      "The commands below move replicas and leaders."
+      "The commands below move replicas and leaders, and finalize an upgrade."
     })
 final class ClusterCommand implements Callable<Integer> {
   private static final String MEMBER = "The member, as 'cluster' shows it.";
   private static final String SHARD = "The shard's number, as 'cluster' shows it.";
+
+  private static final Duration FINALIZE_PATIENCE = Duration.ofMinutes(1);
+  private static final long FINALIZE_POLL_MILLIS = 250;
 
   @ParentCommand Brokerctl parent;
 
@@ -248,6 +253,47 @@ final class ClusterCommand implements Callable<Integer> {
   private void pause(boolean paused, String result) throws InterruptedException {
     change(ChangeClusterRequest.newBuilder().setPause(paused), RetryPolicy.ALWAYS);
     parent.print(result, Json.object("paused", paused));
+  }
+
+  @Command(
+      name = "finalize",
+      description = {
+        "Ends an upgrade: raises the feature level to the highest one that all members support.",
+        "New features work afterwards, and older versions cannot run any more. Asks for the"
+            + " cluster's name first."
+      })
+  void finalizeUpgrade(@Mixin Confirmation confirmation) throws InterruptedException, IOException {
+    if (confirmation.needed(parent.terminal)) {
+      confirmation.ask(
+          parent.terminal,
+          "cluster",
+          ClusterSurvey.of(parent.servers()).cluster(),
+          "after this, only a restore from a backup leads back to an older version");
+    }
+    int level =
+        change(ChangeClusterRequest.newBuilder().setFinalize(true), RetryPolicy.ALWAYS)
+            .getTargetLevel();
+    awaitLevel(level);
+    parent.print("the cluster has feature level " + level, Json.object("level", level));
+  }
+
+  private void awaitLevel(int level) throws InterruptedException {
+    long deadline = System.nanoTime() + FINALIZE_PATIENCE.toNanos();
+    DescribeClusterRequest request = DescribeClusterRequest.getDefaultInstance();
+    while (parent
+            .servers()
+            .change(AdminGrpc.getDescribeClusterMethod(), request, RetryPolicy.ALWAYS)
+            .getLevel()
+        < level) {
+      if (System.nanoTime() - deadline > 0) {
+        throw new Failure(
+            "DEADLINE_EXCEEDED",
+            "STILL_FINALIZING",
+            "a shard or the archive is unavailable; the cluster continues by itself, see 'brokerctl cluster'",
+            ExitCode.UNAVAILABLE);
+      }
+      Thread.sleep(FINALIZE_POLL_MILLIS);
+    }
   }
 
   /** Changes the cluster map and returns the changed one. */

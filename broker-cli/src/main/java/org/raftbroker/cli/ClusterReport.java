@@ -27,6 +27,10 @@ final class ClusterReport {
                 Quantity.count(view.members().stream().filter(m -> !m.left()).count(), "member"),
                 Quantity.count(view.shards().size(), "shard"),
                 problems.isEmpty() ? "no problems" : Quantity.count(problems.size(), "problem")));
+    ClusterDescription map = view.map();
+    if (map != null && !map.getClusterId().isEmpty()) {
+      lines.add("id " + map.getClusterId() + ", " + new UpgradeReport(map).text());
+    }
     String rebalance = view.rebalance();
     if (!rebalance.isEmpty()) {
       lines.add("rebalance: " + rebalance);
@@ -55,7 +59,8 @@ final class ClusterReport {
       String http = address.isEmpty() ? UNKNOWN : address; // if only the cluster map lists it
       String membership = view.membership(id).map(ClusterReport::lowerCase).orElse(UNKNOWN);
       if (node == null) {
-        table.row(id, grpc, http, membership, member.left() ? "left" : "down");
+        table.row(
+            id, grpc, http, membership, member.left() ? "left" : "down", view.lastVersion(id));
         continue;
       }
       table.row(
@@ -122,6 +127,8 @@ final class ClusterReport {
             "shards", view.shards().stream().map(ClusterReport::json).toList());
     ClusterDescription map = view.map();
     if (map != null) {
+      json.put("clusterId", map.getClusterId());
+      json.put("upgrade", new UpgradeReport(map).json());
       json.put("mapVersion", map.getVersion());
       json.put("replicas", map.getReplicas());
       json.put(

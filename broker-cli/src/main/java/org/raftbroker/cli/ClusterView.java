@@ -92,11 +92,19 @@ record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDe
 
   /** Returns the member's state in the map; empty if the map does not list it. */
   Optional<ClusterMember.State> membership(String memberId) {
+    return inMap(memberId).map(ClusterMember::getState);
+  }
+
+  /** Returns the version that the member last ran; empty if it is unknown. */
+  String lastVersion(String memberId) {
+    return inMap(memberId).map(ClusterMember::getVersion).orElse("");
+  }
+
+  private Optional<ClusterMember> inMap(String memberId) {
     return map == null
         ? Optional.empty()
         : map.getMembersList().stream()
             .filter(member -> member.getId().equals(memberId))
-            .map(ClusterMember::getState)
             .findFirst();
   }
 

@@ -24,7 +24,7 @@ final class Confirmation {
   void ask(Terminal terminal, String kind, String name, String warning) throws IOException {
     terminal.note(warning);
     if (!name.equals(terminal.ask("type the " + kind + "'s name to confirm: "))) {
-      throw Failure.usage("that is not the name \"" + name + "\"; nothing was removed");
+      throw Failure.usage("that is not the name \"" + name + "\"; nothing was changed");
     }
   }
 }

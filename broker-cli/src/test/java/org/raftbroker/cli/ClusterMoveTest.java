@@ -172,7 +172,7 @@ class ClusterMoveTest {
         .startsWith(
             "this takes n2 out of the cluster, and 2 replicas away from it; replicas will be on n3,"
                 + " n4, n5\ntype the member's name to confirm: ")
-        .contains("that is not the name \"n2\"; nothing was removed");
+        .contains("that is not the name \"n2\"; nothing was changed");
     assertThat(nodes.cluster().state("n2")).isEqualTo(State.ACTIVE);
   }
 

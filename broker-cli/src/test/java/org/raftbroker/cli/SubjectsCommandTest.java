@@ -489,7 +489,7 @@ class SubjectsCommandTest {
       assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
       assertThat(run.out()).isEmpty();
       assertThat(run.err())
-          .endsWith("error: USAGE that is not the name \"orders\"; nothing was removed\n");
+          .endsWith("error: USAGE that is not the name \"orders\"; nothing was changed\n");
       assertThat(describe("orders").getMessages()).isEqualTo(3);
     }
   }

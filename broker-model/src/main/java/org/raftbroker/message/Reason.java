@@ -60,7 +60,9 @@ public enum Reason {
   LEASE_LOST,
   DEAD_LETTER_NOT_FOUND,
   RETENTION_INVALID,
-  RETENTION_NOT_FOUND;
+  RETENTION_NOT_FOUND,
+  LEVEL_TOO_LOW,
+  LEVEL_UNSUPPORTED;
 
   /**
    * Returns whether a shard or one of its replicas did not serve the request, so that another

@@ -2,8 +2,12 @@ package org.raftbroker.raft;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.raftbroker.message.FeatureLevel;
 
-/** Knows where replicas are, as far as this node has learned. Any thread; never blocks. */
+/**
+ * Knows where replicas are and what they can read, as far as this node has learned. Any thread;
+ * never blocks.
+ */
 public interface ReplicaDirectory {
   /**
    * Returns the ids of the members that have a replica of a shard, including this node if it has
@@ -11,6 +15,11 @@ public interface ReplicaDirectory {
    * when asked.
    */
   List<String> replicas(int shard);
+
+  /** Returns a feature level that all shards have reached. */
+  default int level() {
+    return FeatureLevel.FIRST;
+  }
 
   /** Returns a new list of the members other than {@code selfId} that have a replica of a shard. */
   default List<String> others(int shard, String selfId) {

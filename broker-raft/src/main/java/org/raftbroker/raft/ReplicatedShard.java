@@ -9,6 +9,7 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
@@ -142,6 +143,9 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public CompletableFuture<Long> submit(SingleCommand command) {
+    if (isAboveLevel(command)) {
+      return levelTooLow(command);
+    }
     BrokerException refusal =
         command instanceof ReserveIds
             ? refusal()
@@ -149,6 +153,15 @@ public final class ReplicatedShard implements Shard {
     return refusal == null
         ? groupCommit.submit(command).thenApply(outcome -> outcome.id(0))
         : CompletableFuture.failedFuture(refusal);
+  }
+
+  private boolean isAboveLevel(Command command) {
+    return command.minLevel() > shared.directory.level();
+  }
+
+  private <T> CompletableFuture<T> levelTooLow(Command command) {
+    return CompletableFuture.failedFuture(
+        FeatureLevel.tooLow(command.minLevel(), shared.directory.level()));
   }
 
   /** Returns why no ids are given out now; null if they are. */
@@ -261,7 +274,9 @@ public final class ReplicatedShard implements Shard {
 
   /** Proposes a command that may be applied twice; fails if this node does not lead. */
   public CompletableFuture<Outcome> propose(Command command) {
-    return entries.add(new Submission(Submission.NO_ORIGIN, 0, command));
+    return isAboveLevel(command)
+        ? levelTooLow(command)
+        : entries.add(new Submission(Submission.NO_ORIGIN, 0, command));
   }
 
   /** Returns whether this node's replica leads and accepts entries. */

@@ -114,7 +114,7 @@ public final class BrokerNode {
   private final Scheduler scheduler = SystemScheduler.create("timer", 1);
 
   /** Has a thread for each regular check, because they may wait for disks and other nodes. */
-  private final Scheduler upkeep = scheduler.fork("upkeep", 6);
+  private final Scheduler upkeep = scheduler.fork("upkeep", 7);
 
   private final CatchUp catchUp;
   private final WarmUp warmUp;
@@ -135,8 +135,8 @@ public final class BrokerNode {
     Member self = config.self();
     ClusterConfig cluster = config.cluster();
     boolean archived = config.archive().enabled();
-    NodeCredentials own = config.security().credentials(cluster.name(), self.id());
-    NodeCertificates certificates = own.certificates();
+    NodeCredentials named = config.security().credentials(cluster.name(), self.id());
+    NodeCertificates certificates = named.certificates();
     DataDirectory data =
         DataDirectory.open(
             config.node().dataDir(),
@@ -145,11 +145,10 @@ public final class BrokerNode {
             cluster.shards(),
             archived,
             config.disk());
+    NodeCredentials own = named.withClusterId(data::clusterId);
     CurrentMap map = new CurrentMap(ControlPlane.firstMap(config));
     membership = MembershipProvider.of(config, self.withDisk(data.disk()), own, map);
-    PeerCredentials credentials =
-        new PeerCredentials(
-            own, "cluster.shards: %s, archive.enabled: %s".formatted(cluster.shards(), archived));
+    PeerCredentials credentials = new PeerCredentials(own, cluster.shards(), archived);
     loops = new EventLoops(Math.min(256, Runtime.getRuntime().availableProcessors()));
     RocksStores.loadLibrary(config.node().dataDir());
     DiskBudget budget = data.budget();
@@ -202,7 +201,9 @@ public final class BrokerNode {
     retention = new RetentionPolicies(self.id(), ratis.shards(), leaders::ask, scheduler);
     sweepers = new Sweepers(ratis.replicatedShards(), clock, scheduler);
     applied = ApplyListener.all(delivery, dispatchers, matches, sweepers);
-    controlPlane = new ControlPlane(config, map, ratis, peers, membership, applied);
+    controlPlane =
+        new ControlPlane(
+            config, version, map, ratis, peers, membership, sharedStorage, clock, applied);
     security = new Security(config.security(), own, controlPlane.editor(), ratis.shards(), clock);
     PeerBroadcast broadcast = new PeerBroadcast(delivery, patterns, peers, clock);
     peerService =
@@ -412,8 +413,9 @@ public final class BrokerNode {
     if (outside != null) {
       reasons.add(outside);
     }
-    if (!security.isReady()) {
-      reasons.add("the node has not learned the permissions yet");
+    String unprotected = security.problem();
+    if (unprotected != null) {
+      reasons.add(unprotected);
     }
     String wrongClock = clock.problem();
     if (wrongClock != null) {

@@ -1,9 +1,12 @@
 package org.raftbroker.server;
 
 import java.io.IOException;
-import java.util.List;
+import java.time.InstantSource;
 import java.util.SortedMap;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.proto.cluster.BootstrapResponse;
+import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.placement.ClusterMap;
@@ -16,6 +19,7 @@ import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.cluster.MapWatcher;
 import org.raftbroker.server.cluster.PlacementDriver;
+import org.raftbroker.server.cluster.UpgradeDriver;
 import org.raftbroker.server.config.ClusterConfig;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
@@ -28,9 +32,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * This node's part in the cluster. It follows the cluster map and moves its replicas accordingly,
- * enters this node into the map, and places the replicas of all nodes while it leads the shard that
- * keeps the map. The thread that owns the node calls {@link #start} and {@link #close}; any thread
- * may call the rest.
+ * enters this node into the map, and places the replicas of all nodes and finalizes upgrades while
+ * it leads the shard that keeps the map. The thread that owns the node calls {@link #start} and
+ * {@link #close}; any thread may call the rest.
  */
 final class ControlPlane implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ControlPlane.class);
@@ -41,6 +45,7 @@ final class ControlPlane implements AutoCloseable {
   private final MapWatcher follower;
   private final ClusterJoin join;
   private final PlacementDriver placement;
+  private final UpgradeDriver upgrade;
   private final ClusterService service;
 
   // Only touched by threads that deliver a new map, one at a time.
@@ -49,10 +54,13 @@ final class ControlPlane implements AutoCloseable {
   /** Starts nothing yet. The {@code listener} is for the replicas that this node gets. */
   ControlPlane(
       NodeConfig config,
+      String version,
       CurrentMap map,
       RatisNode ratis,
       PeerConnections peers,
       Membership membership,
+      @Nullable SharedStorage sharedStorage,
+      InstantSource clock,
       ApplyListener listener) {
     this.config = config;
     this.ratis = ratis;
@@ -66,24 +74,26 @@ final class ControlPlane implements AutoCloseable {
             map,
             () -> keeper.isInTouch() ? keeper.reader().clusterMap() : VersionedMap.NONE,
             peers::peers,
-            peers::awaitMap);
+            (peer, after) -> peers.awaitMap(peer, after).thenApply(this::unlessForeign));
     placement =
         new PlacementDriver(
             config.placement(), editor, keeper::leads, ratis::settledVoters, membership);
+    upgrade =
+        new UpgradeDriver(
+            config.upgrade(),
+            editor,
+            keeper::leads,
+            ratis.replicatedShards(),
+            sharedStorage == null ? level -> {} : sharedStorage::raiseLevel,
+            clock);
     join =
         new ClusterJoin(
-            disk(listener), clusterMember(self), terms(), firstMembers(), peers, editor);
-    service =
-        new ClusterService(
-            () ->
-                BootstrapResponse.newBuilder()
-                    .setMemberId(self.id())
-                    .setDisk(self.disk())
-                    .setTerms(terms())
-                    .setBootstrapped(!ratis.isUndecided()) // it may have voted
-                    .putAllFirstDisks(ratis.firstDisks())
-                    .build(),
-            map);
+            disk(listener),
+            clusterMember(self).withProgram(version, FeatureLevel.supported()),
+            () -> bootstrapAnswer(self),
+            peers,
+            editor);
+    service = new ClusterService(() -> bootstrapAnswer(self), map);
   }
 
   /** Returns the map that a new cluster starts with. */
@@ -116,16 +126,27 @@ final class ControlPlane implements AutoCloseable {
     }
   }
 
-  /** Returns the settings that the first members of a cluster must agree on, as text. */
-  private String terms() {
+  private BootstrapResponse bootstrapAnswer(Member self) {
     ClusterConfig cluster = config.cluster();
-    return "cluster %s, %s shards, %s replicas, members %s"
-        .formatted(
-            cluster.name(), cluster.shards(), cluster.replicas(), String.join(",", firstMembers()));
+    return BootstrapResponse.newBuilder()
+        .setMemberId(self.id())
+        .setDisk(self.disk())
+        .setBootstrapped(!ratis.isUndecided()) // it may have voted
+        .putAllFirstDisks(ratis.firstDisks())
+        .setShards(cluster.shards())
+        .setReplicas(cluster.replicas())
+        .addAllFirstMembers(cluster.members().stream().map(Member::id).sorted().toList())
+        .setSupportedLevel(FeatureLevel.supported())
+        .build();
   }
 
-  private List<String> firstMembers() {
-    return config.cluster().members().stream().map(Member::id).sorted().toList();
+  /** Ignores the map of another cluster, which a node with an empty disk may pass on. */
+  private MapVersion unlessForeign(MapVersion answer) {
+    String own = ratis.clusterId();
+    String other = answer.getMap().getClusterId();
+    return own.isEmpty() || other.isEmpty() || own.equals(other)
+        ? answer
+        : MapVersion.getDefaultInstance();
   }
 
   private ClusterJoin.Disk disk(ApplyListener listener) {
@@ -149,6 +170,16 @@ final class ControlPlane implements AutoCloseable {
       public void join() throws IOException {
         ratis.join();
       }
+
+      @Override
+      public String clusterId() {
+        return ratis.clusterId();
+      }
+
+      @Override
+      public void belongsTo(ClusterMap map) throws IOException {
+        ratis.belongsTo(map);
+      }
     };
   }
 
@@ -156,12 +187,14 @@ final class ControlPlane implements AutoCloseable {
     follower.start();
     join.start(upkeep);
     placement.start(upkeep);
+    upgrade.start(upkeep);
   }
 
   /** Does now what the timers of {@link #start} would do next. May block. */
   void step() {
     placement.reconcile();
     join.step();
+    upgrade.step();
   }
 
   MapEditor editor() {

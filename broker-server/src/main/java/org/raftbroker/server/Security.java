@@ -69,9 +69,14 @@ final class Security {
     }
   }
 
-  /** Returns whether callers can be authenticated. */
-  boolean isReady() {
-    return certificates == null || policy.isConfirmed();
+  /** Returns why callers cannot be authenticated; null if they can. */
+  @Nullable String problem() {
+    if (policy.isUnreadable()) {
+      return CurrentPolicy.UNREADABLE;
+    }
+    return certificates == null || policy.isConfirmed()
+        ? null
+        : "the node has not learned the permissions yet";
   }
 
   private void count() {

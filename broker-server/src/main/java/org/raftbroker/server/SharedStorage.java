@@ -8,8 +8,6 @@ import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.Archiver;
 import org.raftbroker.server.config.NodeConfig;
-import org.raftbroker.storage.Archive;
-import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 
@@ -19,8 +17,8 @@ import org.raftbroker.storage.postgres.PostgresCatalog;
  */
 final class SharedStorage {
   private final NodeConfig config;
-  private final Archive archive;
-  private final Catalog catalog;
+  private final CassandraArchive archive;
+  private final PostgresCatalog catalog;
   private @Nullable Archiver archiver;
 
   SharedStorage(NodeConfig config) {
@@ -45,6 +43,12 @@ final class SharedStorage {
     archiver =
         new Archiver(shards, archive, catalog, config.archive(), recover, clockMillis, observer);
     archiver.start();
+  }
+
+  /** Migrates both databases to a feature level; fails while one is down. Any thread; blocks. */
+  void raiseLevel(int level) {
+    archive.raiseLevel(level);
+    catalog.raiseLevel(level);
   }
 
   /** Returns the problems that an operator should know of. Any thread. */

@@ -15,6 +15,7 @@ import org.raftbroker.retention.Retention;
  * that writing the same changes twice does no harm.
  *
  * @param timeMillis log time after the entry
+ * @param level feature level after the entry
  * @param messages new messages, in the order in which they got their ids
  * @param reserved reserved runs that are new or became longer
  * @param origins new states of origins, each with only its newest outcome
@@ -29,6 +30,7 @@ public record Changes(
     long term,
     long logIndex,
     long timeMillis,
+    int level,
     Map<Subject, SubjectState> subjects,
     List<StoredMessage> messages,
     List<ReservedRange> reserved,

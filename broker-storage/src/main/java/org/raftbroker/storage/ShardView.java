@@ -16,6 +16,9 @@ public interface ShardView extends GroupView {
   /** Returns the highest leader time of all applied entries; 0 before the first. */
   long lastTimeMillis();
 
+  /** Returns the feature level, which decides the rules for the next entry. */
+  int level();
+
   /** Returns the highest subject number given so far. */
   long lastSubjectNumber();
 

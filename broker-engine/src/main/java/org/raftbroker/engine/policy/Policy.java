@@ -1,7 +1,9 @@
 package org.raftbroker.engine.policy;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -54,6 +56,21 @@ public final class Policy {
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException("the access policy cannot be decoded", e);
     }
+  }
+
+  /**
+   * Returns whether this version knows all fields and values in a policy or a part of one. An
+   * unknown one may be a restriction, so ignoring it could allow too much.
+   */
+  public static boolean isUnderstood(Object part) {
+    if (part instanceof Message message) {
+      return message.getUnknownFields().isEmpty()
+          && message.getAllFields().values().stream().allMatch(Policy::isUnderstood);
+    }
+    if (part instanceof EnumValueDescriptor value) {
+      return value.getType().findValueByNumber(value.getNumber()) != null;
+    }
+    return !(part instanceof List<?> list) || list.stream().allMatch(Policy::isUnderstood);
   }
 
   /** Returns the texts with which a tenant's subjects begin. */

@@ -62,6 +62,9 @@ public final class PolicyChange {
     }
     AccessPolicy after = policy.build();
     require(
+        Policy.isUnderstood(change) && Policy.isUnderstood(after),
+        "the request or the policy has fields that this version of the node does not know; upgrade the nodes first");
+    require(
         after.getSerializedSize() <= MAX_BYTES,
         "the policy would have more than "
             + MAX_BYTES

@@ -31,6 +31,7 @@ import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -64,6 +65,9 @@ import org.raftbroker.storage.VersionedMap;
  *
  * <p>Each instance decides one entry, and reads the view through the changes that the entry has
  * already made.
+ *
+ * <p>A released rule never changes, because replicas run different versions during an upgrade. A
+ * new rule must depend on {@link ShardView#level}.
  */
 public final class Applier {
   /** How long an origin is remembered after its last submission; no retry takes nearly as long. */
@@ -106,6 +110,7 @@ public final class Applier {
   private final PendingWork work;
   private final GroupRules groups;
   private long lastSubjectNumber;
+  private int nextLevel;
   private @Nullable VersionedMap clusterMap;
 
   private Applier(ShardView view, Entry entry) {
@@ -114,6 +119,7 @@ public final class Applier {
     // A new leader's clock may be behind the old one's, but a subject's time must not go back.
     this.nowMillis = Math.max(entry.leaderTimeMillis(), view.lastTimeMillis());
     this.lastSubjectNumber = view.lastSubjectNumber();
+    this.nextLevel = view.level();
     this.backlog = new Backlog(view, entry.logIndex());
     this.limits = new SubjectLimits(view, this::newRuns);
     this.retention = view.retention();
@@ -138,6 +144,7 @@ public final class Applier {
             entry.term(),
             entry.logIndex(),
             nowMillis,
+            nextLevel,
             subjects,
             messages,
             List.copyOf(reserved.values()),
@@ -265,6 +272,10 @@ public final class Applier {
     }
     if (command instanceof ReplaceClusterMap replace) {
       return replace(replace);
+    }
+    if (command instanceof RaiseLevel raise) {
+      nextLevel = Math.max(nextLevel, raise.level());
+      return answer(nextLevel);
     }
     // Java 17 cannot check this chain; ApplierTest walks Command's permitted subclasses instead.
     throw new IllegalStateException("no rule for " + command.getClass().getName());

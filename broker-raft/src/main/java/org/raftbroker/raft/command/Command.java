@@ -5,6 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
@@ -29,6 +30,11 @@ public sealed interface Command {
   /** Returns how many messages it publishes. */
   default int messageCount() {
     return 0;
+  }
+
+  /** Returns the lowest feature level whose logs may contain it. */
+  default int minLevel() {
+    return FeatureLevel.FIRST;
   }
 
   /** Gives each message the next id of its subject. */
@@ -77,6 +83,9 @@ public sealed interface Command {
       return OVERHEAD_BYTES + map.size();
     }
   }
+
+  /** Raises the shard's feature level for all later entries. Returns the level; it never falls. */
+  record RaiseLevel(int level) implements SingleCommand {}
 
   /** A command that changes one subject and returns one of its ids. */
   sealed interface SubjectCommand extends SingleCommand {

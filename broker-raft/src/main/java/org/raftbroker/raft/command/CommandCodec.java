@@ -13,6 +13,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.SettingsChange;
@@ -44,6 +45,7 @@ import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -168,6 +170,8 @@ public final class CommandCodec {
           .getReplaceClusterMapBuilder()
           .setBasedOnVersion(replace.basedOnVersion())
           .setMap(replace.map());
+    } else if (command instanceof RaiseLevel raise) {
+      proto.getRaiseLevelBuilder().setLevel(raise.level());
     } else if (command instanceof ReplaceGroup replace) {
       proto.setReplaceGroup(toProto(replace));
     } else if (command instanceof AdvanceGroup advance) {
@@ -237,6 +241,7 @@ public final class CommandCodec {
         var replace = known(proto.getReplaceClusterMap());
         yield new ReplaceClusterMap(replace.getBasedOnVersion(), replace.getMap());
       }
+      case RAISE_LEVEL -> raiseLevel(known(proto.getRaiseLevel()).getLevel());
       case REPLACE_GROUP -> replaceGroup(proto.getReplaceGroup());
       case ADVANCE_GROUP -> {
         var advance = known(proto.getAdvanceGroup());
@@ -265,6 +270,13 @@ public final class CommandCodec {
                   .toList());
       case COMMAND_NOT_SET -> throw ofNewerVersion();
     };
+  }
+
+  private static RaiseLevel raiseLevel(int level) {
+    if (level > FeatureLevel.supported()) {
+      throw new IllegalStateException(FeatureLevel.tooHigh("the log", level));
+    }
+    return new RaiseLevel(level);
   }
 
   public static LogReplaceGroup toProto(ReplaceGroup replace) {

@@ -19,13 +19,17 @@ import org.jspecify.annotations.Nullable;
  *     should lead
  * @param accessPolicy keys, permissions and tenants, which every node needs, too; not interpreted
  *     here
+ * @param id the cluster's id; empty until the first node has registered
  */
 public record ClusterMap(
     int replicas,
     boolean paused,
     SortedMap<String, ClusterMember> members,
     List<List<String>> placements,
-    ByteString accessPolicy) {
+    ByteString accessPolicy,
+    String id,
+    Levels levels,
+    UnknownFields unknown) {
 
   public ClusterMap {
     members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
@@ -37,7 +41,14 @@ public record ClusterMap(
     SortedMap<String, ClusterMember> members = new TreeMap<>();
     firstMembers.forEach(member -> members.put(member.id(), member));
     return new ClusterMap(
-        replicas, false, members, Collections.nCopies(shards, List.of()), ByteString.EMPTY);
+        replicas,
+        false,
+        members,
+        Collections.nCopies(shards, List.of()),
+        ByteString.EMPTY,
+        "",
+        Levels.ofNewCluster(),
+        UnknownFields.NONE);
   }
 
   /** Returns the members that should have a replica of a shard; the first should lead. */
@@ -45,8 +56,8 @@ public record ClusterMap(
     return placements.get(shard);
   }
 
-  public @Nullable ClusterMember member(String id) {
-    return members.get(id);
+  public @Nullable ClusterMember member(String memberId) {
+    return members.get(memberId);
   }
 
   public boolean isPlacedOn(int shard, String memberId) {
@@ -66,33 +77,55 @@ public record ClusterMap(
         .toList();
   }
 
+  /** Returns the highest feature level that all members support; 0 if one has never registered. */
+  public int commonLevel() {
+    return members.values().stream().mapToInt(ClusterMember::supportedLevel).min().orElse(0);
+  }
+
   public ClusterMap withMember(ClusterMember member) {
     SortedMap<String, ClusterMember> changed = new TreeMap<>(members);
     changed.put(member.id(), member);
-    return new ClusterMap(replicas, paused, changed, placements, accessPolicy);
+    return withMembers(changed);
   }
 
-  public ClusterMap withoutMember(String id) {
+  public ClusterMap withoutMember(String memberId) {
     SortedMap<String, ClusterMember> changed = new TreeMap<>(members);
-    changed.remove(id);
-    return new ClusterMap(replicas, paused, changed, placements, accessPolicy);
+    changed.remove(memberId);
+    return withMembers(changed);
+  }
+
+  /** Another common level resets the timer of an upgrade: each level gets the whole time. */
+  private ClusterMap withMembers(SortedMap<String, ClusterMember> changed) {
+    ClusterMap map =
+        new ClusterMap(replicas, paused, changed, placements, accessPolicy, id, levels, unknown);
+    return map.commonLevel() == commonLevel() ? map : map.withLevels(levels.withTimer(0, 0));
   }
 
   public ClusterMap withPaused(boolean now) {
-    return new ClusterMap(replicas, now, members, placements, accessPolicy);
+    return new ClusterMap(replicas, now, members, placements, accessPolicy, id, levels, unknown);
   }
 
   public ClusterMap withPlacement(int shard, List<String> placement) {
     List<List<String>> changed = new ArrayList<>(placements);
     changed.set(shard, placement);
-    return new ClusterMap(replicas, paused, members, changed, accessPolicy);
+    return withPlacements(changed);
   }
 
   public ClusterMap withPlacements(List<List<String>> all) {
-    return new ClusterMap(replicas, paused, members, all, accessPolicy);
+    return new ClusterMap(replicas, paused, members, all, accessPolicy, id, levels, unknown);
   }
 
   public ClusterMap withAccessPolicy(ByteString changed) {
-    return new ClusterMap(replicas, paused, members, placements, changed);
+    return new ClusterMap(replicas, paused, members, placements, changed, id, levels, unknown);
+  }
+
+  public ClusterMap withId(String clusterId) {
+    return new ClusterMap(
+        replicas, paused, members, placements, accessPolicy, clusterId, levels, unknown);
+  }
+
+  public ClusterMap withLevels(Levels changed) {
+    return new ClusterMap(
+        replicas, paused, members, placements, accessPolicy, id, changed, unknown);
   }
 }

@@ -30,7 +30,13 @@ public final class ClusterMapCodec {
         org.raftbroker.proto.cluster.ClusterMap.newBuilder()
             .setReplicas(map.replicas())
             .setPaused(map.paused())
-            .setAccessPolicy(map.accessPolicy());
+            .setAccessPolicy(map.accessPolicy())
+            .setClusterId(map.id())
+            .setLevel(map.levels().level())
+            .setTargetLevel(map.levels().target())
+            .setSupportedSinceMillis(map.levels().supportedSinceMillis())
+            .setFinalizeAtMillis(map.levels().finalizeAtMillis())
+            .setUnknownFields(map.unknown().ofMap());
     for (ClusterMember member : map.members().values()) {
       proto.addMembers(
           org.raftbroker.proto.cluster.ClusterMember.newBuilder()
@@ -39,11 +45,17 @@ public final class ClusterMapCodec {
               .setRaftAddress(member.raft())
               .setHttpAddress(member.http())
               .setDisk(member.disk())
+              .setVersion(member.version())
+              .setSupportedLevel(member.supportedLevel())
+              .setUnknownFields(map.unknown().ofMember(member.id()))
               .setState(
                   org.raftbroker.proto.cluster.ClusterMember.State.valueOf(member.state().name())));
     }
-    for (List<String> placement : map.placements()) {
-      proto.addShards(ShardPlacement.newBuilder().addAllReplicas(placement));
+    for (int shard = 0; shard < map.placements().size(); shard++) {
+      proto.addShards(
+          ShardPlacement.newBuilder()
+              .addAllReplicas(map.placement(shard))
+              .setUnknownFields(map.unknown().ofShard(shard)));
     }
     return proto.build();
   }
@@ -59,14 +71,27 @@ public final class ClusterMapCodec {
               member.getRaftAddress(),
               member.getHttpAddress(),
               member.getDisk(),
-              fromProto(member.getState())));
+              fromProto(member.getState()),
+              member.getVersion(),
+              member.getSupportedLevel()));
     }
     List<List<String>> placements = new ArrayList<>();
     for (ShardPlacement shard : proto.getShardsList()) {
       placements.add(List.copyOf(shard.getReplicasList()));
     }
     return new ClusterMap(
-        proto.getReplicas(), proto.getPaused(), members, placements, proto.getAccessPolicy());
+        proto.getReplicas(),
+        proto.getPaused(),
+        members,
+        placements,
+        proto.getAccessPolicy(),
+        proto.getClusterId(),
+        new Levels(
+            proto.getLevel(),
+            proto.getTargetLevel(),
+            proto.getSupportedSinceMillis(),
+            proto.getFinalizeAtMillis()),
+        UnknownFields.of(proto));
   }
 
   private static ClusterMember.State fromProto(

@@ -7,9 +7,18 @@ package org.raftbroker.raft.placement;
  * @param raft address for Raft, between replicas of shards
  * @param http address of metrics and health
  * @param disk name of its data directory; a member that lost its disk has another one
+ * @param version of the program that it last ran; empty until it has registered
+ * @param supportedLevel the highest feature level of that program; 0 until it has registered
  */
 public record ClusterMember(
-    String id, String grpc, String raft, String http, String disk, State state) {
+    String id,
+    String grpc,
+    String raft,
+    String http,
+    String disk,
+    State state,
+    String version,
+    int supportedLevel) {
 
   /** What a member may do. */
   public enum State {
@@ -20,7 +29,16 @@ public record ClusterMember(
     LEAVING
   }
 
+  /** Creates a member that has not registered yet. */
+  public ClusterMember(String id, String grpc, String raft, String http, String disk, State state) {
+    this(id, grpc, raft, http, disk, state, "", 0);
+  }
+
+  public ClusterMember withProgram(String newVersion, int newLevel) {
+    return new ClusterMember(id, grpc, raft, http, disk, state, newVersion, newLevel);
+  }
+
   public ClusterMember withState(State changed) {
-    return new ClusterMember(id, grpc, raft, http, disk, changed);
+    return new ClusterMember(id, grpc, raft, http, disk, changed, version, supportedLevel);
   }
 }

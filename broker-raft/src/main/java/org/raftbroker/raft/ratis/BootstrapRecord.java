@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.stream.Collectors;
+import org.raftbroker.message.FeatureLevel;
 
 /**
  * Records on a disk how the disk became part of its cluster: as one of the cluster's first disks,
@@ -18,10 +19,13 @@ import java.util.stream.Collectors;
  * until all first members agree that the cluster is new: a voter that has forgotten what it
  * acknowledged could make the others lose it.
  *
- * <p>Changed only by the thread that owns the node; any thread may read.
+ * <p>It also has the cluster's id and feature level, so that a node knows both before it opens a
+ * store or a connection. Any thread.
  */
 final class BootstrapRecord {
   private static final String STATE = "state";
+  private static final String CLUSTER_ID = "clusterId";
+  private static final String LEVEL = "level";
   private static final String FIRST_DISK = "disk.";
   private static final String SHARD = "shard.";
   private static final String PENDING = "pending";
@@ -34,6 +38,8 @@ final class BootstrapRecord {
 
   private final Path file;
   private volatile State state;
+  private volatile String clusterId = "";
+  private int level = FeatureLevel.FIRST; // guarded by this
   private volatile SortedMap<String, String> firstDisks = new TreeMap<>();
   private final SortedMap<Integer, List<String>> firstVoters = new TreeMap<>();
   // Other threads read it while shards are being bootstrapped.
@@ -59,7 +65,12 @@ final class BootstrapRecord {
     }
   }
 
-  private void load(Properties properties) {
+  private synchronized void load(Properties properties) throws IOException {
+    level = Integer.parseInt(properties.getProperty(LEVEL, ""));
+    if (level > FeatureLevel.supported()) {
+      throw new IOException(FeatureLevel.tooHigh("the data in " + file.getParent(), level));
+    }
+    clusterId = properties.getProperty(CLUSTER_ID, "");
     SortedMap<String, String> disks = new TreeMap<>();
     for (String key : properties.stringPropertyNames()) {
       String value = properties.getProperty(key);
@@ -82,6 +93,11 @@ final class BootstrapRecord {
     return state == State.UNDECIDED;
   }
 
+  /** Returns the cluster's id; empty while it is unknown. */
+  String clusterId() {
+    return clusterId;
+  }
+
   /** Returns the cluster's first disks; empty if this disk was added later. */
   SortedMap<String, String> firstDisks() {
     return firstDisks;
@@ -102,36 +118,47 @@ final class BootstrapRecord {
    *
    * @param firstVotersByShard only those shards that have a replica here
    */
-  void bootstrap(
+  synchronized void bootstrap(
       SortedMap<String, String> disks, SortedMap<Integer, List<String>> firstVotersByShard)
       throws IOException {
     firstDisks = new TreeMap<>(disks);
     firstVoters.putAll(firstVotersByShard);
     pending.addAll(firstVotersByShard.keySet());
-    write(State.BOOTSTRAPPED);
+    write(State.BOOTSTRAPPED, ClusterId.of(disks), FeatureLevel.supported());
   }
 
   /** Records that the cluster exists, and that this disk joins it empty. */
-  void join() throws IOException {
-    write(State.JOINED);
+  synchronized void join() throws IOException {
+    write(State.JOINED, clusterId, level);
   }
 
-  /** Records that a shard has begun its log here; if the log is missing later, data was lost. */
-  void started(int shard) throws IOException {
-    if (pending.remove(shard)) {
-      write(state);
+  /** Records the cluster's id, and the feature level that a program needs for this disk. */
+  synchronized void belongsTo(String id, int neededLevel) throws IOException {
+    if (!id.equals(clusterId) || neededLevel > level) {
+      write(state, id, Math.max(level, neededLevel));
     }
   }
 
-  private void write(State next) throws IOException {
+  /** Records that a shard has begun its log here; if the log is missing later, data was lost. */
+  synchronized void started(int shard) throws IOException {
+    if (pending.remove(shard)) {
+      write(state, clusterId, level);
+    }
+  }
+
+  private void write(State next, String nextId, int nextLevel) throws IOException {
     Properties properties = new Properties();
     properties.setProperty(STATE, next.name());
+    properties.setProperty(CLUSTER_ID, nextId);
+    properties.setProperty(LEVEL, Integer.toString(nextLevel));
     firstDisks.forEach((id, disk) -> properties.setProperty(FIRST_DISK + id, disk));
     firstVoters.forEach(
         (shard, voters) -> properties.setProperty(SHARD + shard, String.join(",", voters)));
     properties.setProperty(
         PENDING, pending.stream().map(String::valueOf).collect(Collectors.joining(",")));
     Durable.write(file, properties, "How this disk became part of its cluster. Do not edit.");
+    clusterId = nextId;
+    level = nextLevel;
     state = next;
   }
 }

@@ -19,7 +19,7 @@ import org.raftbroker.raft.health.DiskConfig;
  *
  * <pre>
  * node.properties   the owner of the data, and the name of this disk
- * bootstrap         how this disk became part of the cluster
+ * bootstrap         how this disk became part of the cluster; the cluster's id and feature level
  * lock              held by the running process
  * raft/UUID/        a shard's log, votes and snapshots (Ratis)
  * store/N/1          shard N's store (RocksDB); 2, 3, … after as many snapshots were installed
@@ -35,9 +35,12 @@ public final class DataDirectory implements AutoCloseable {
   private final Path root;
   private final FileChannel lockFile;
   private final String name;
+  private final BootstrapRecord bootstrap;
   final Disk disk;
 
-  private DataDirectory(Path root, FileChannel lockFile, String name, Disk disk) {
+  private DataDirectory(
+      Path root, FileChannel lockFile, String name, BootstrapRecord bootstrap, Disk disk) {
+    this.bootstrap = bootstrap;
     this.name = name;
     this.root = root;
     this.lockFile = lockFile;
@@ -48,8 +51,8 @@ public final class DataDirectory implements AutoCloseable {
    * Opens the directory; creates it if necessary.
    *
    * @param archive whether messages move to an archive
-   * @throws IOException if it cannot be used, is in use, or belongs to another node; the message
-   *     says what to do
+   * @throws IOException if it cannot be used, is in use, belongs to another node, or needs a newer
+   *     version; the message says what to do
    */
   public static DataDirectory open(
       Path root, String cluster, String nodeId, int shards, boolean archive, DiskConfig disk)
@@ -76,7 +79,11 @@ public final class DataDirectory implements AutoCloseable {
         Durable.write(file, wanted, "The owner of this data. Do not edit.");
       }
       return new DataDirectory(
-          root, lockFile, wanted.getProperty(DISK), new Disk(root, disk, RatisNode.daemon("disk")));
+          root,
+          lockFile,
+          wanted.getProperty(DISK),
+          BootstrapRecord.read(root.resolve("bootstrap")),
+          new Disk(root, disk, RatisNode.daemon("disk")));
     } catch (IOException | RuntimeException e) {
       lockFile.close();
       throw e;
@@ -126,8 +133,13 @@ public final class DataDirectory implements AutoCloseable {
     return disk.budget();
   }
 
-  BootstrapRecord bootstrap() throws IOException {
-    return BootstrapRecord.read(root.resolve("bootstrap"));
+  /** Returns the id of the cluster that the data belongs to; empty while it is unknown. */
+  public String clusterId() {
+    return bootstrap.clusterId();
+  }
+
+  BootstrapRecord bootstrap() {
+    return bootstrap;
   }
 
   Path raft() {

@@ -153,8 +153,20 @@ public final class RatisNode implements AutoCloseable {
             budget.logBytes(settings.shards),
             RaftSettings.snapshotEveryEntries(settings.raft, settings.shards));
     this.maintenance =
-        new ShardMaintenance(shared, snapshots, data.disk, replicas, shards, wanted::get);
+        new ShardMaintenance(shared, snapshots, data.disk, replicas, shards, this::mapToFollow);
     this.scrub = new Scrub(settings.selfId, replicas, shards, directory, otherNodes);
+  }
+
+  /**
+   * Returns the map by which replicas move; null if there is none. A node gets no replica until it
+   * knows its cluster's id, because it cannot refuse the nodes of other clusters before.
+   */
+  private @Nullable ClusterMap mapToFollow() {
+    ClusterMap map = wanted.get();
+    String id = clusterId();
+    return map != null && !id.isEmpty() && id.equals(map.id()) && map.levels().isSupported()
+        ? map
+        : null;
   }
 
   private List<String> likelyReplicas(int shard) {
@@ -232,6 +244,19 @@ public final class RatisNode implements AutoCloseable {
    */
   public boolean isUndecided() {
     return bootstrap.isUndecided();
+  }
+
+  /** Returns the cluster's id; empty until {@link #bootstrap} or {@link #belongsTo} is called. */
+  public String clusterId() {
+    return bootstrap.clusterId();
+  }
+
+  /**
+   * Records the id and the feature level of a map in which this node has registered. From then on,
+   * the node refuses other clusters, and older versions refuse the disk.
+   */
+  public void belongsTo(ClusterMap map) throws IOException {
+    bootstrap.belongsTo(map.id(), map.levels().target());
   }
 
   /** Returns whether there is no replica on this disk. */

@@ -1,6 +1,7 @@
 package org.raftbroker.raft.rpc;
 
 import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -18,8 +19,9 @@ import org.raftbroker.tls.NodeCredentials;
 import org.raftbroker.tls.PeerIdentity;
 
 /**
- * A connection to another node of the cluster. Both ends first send their names. If the cluster has
- * certificates, the connection uses TLS 1.3, and each name must be that of the certificate.
+ * A connection to another node of the cluster. Both ends first send their names and cluster ids. If
+ * the cluster has certificates, the connection uses TLS 1.3, and each name must be that of the
+ * certificate.
  *
  * <p>Unlike an {@link SSLSocket}, it closes without waiting for a thread that writes.
  */
@@ -38,6 +40,7 @@ public final class AuthenticatedSocket extends Socket {
   private @Nullable InputStream in;
   private @Nullable OutputStream out;
   private String peerId = "";
+  private String peerClusterId = "";
 
   public AuthenticatedSocket(NodeCredentials own) {
     this.own = own;
@@ -62,7 +65,7 @@ public final class AuthenticatedSocket extends Socket {
     NodeCertificates certificates = own.certificates();
     PeerIdentity holder = certificates == null ? null : encrypt(certificates, isClient);
     if (isClient) {
-      sendName();
+      introduce();
     }
     String id = own.idIn(readName());
     if (id == null) {
@@ -72,11 +75,20 @@ public final class AuthenticatedSocket extends Socket {
       throw new IOException(
           "its certificate is of " + holder + ", not of the node that it claims to be");
     }
-    if (!isClient) {
-      sendName();
-    }
     peerId = id;
+    peerClusterId = readName();
+    if (!isClient) {
+      introduce(); // before a refusal, so that the other end can explain it, too
+    }
+    requireSameCluster();
     setSoTimeout(timeoutBefore);
+  }
+
+  /** Fails if the other end has another cluster id. This node may learn its own after the proof. */
+  void requireSameCluster() throws IOException {
+    if (own.isForeign(peerClusterId)) {
+      throw new IOException(own.whyForeign(peerId, peerClusterId));
+    }
   }
 
   /**
@@ -91,8 +103,11 @@ public final class AuthenticatedSocket extends Socket {
     return new String(getInputStream().readNBytes(length), StandardCharsets.US_ASCII);
   }
 
-  private void sendName() throws IOException {
-    new DataOutputStream(getOutputStream()).writeUTF(own.name());
+  private void introduce() throws IOException {
+    DataOutputStream fields = new DataOutputStream(new BufferedOutputStream(getOutputStream()));
+    fields.writeUTF(own.name());
+    fields.writeUTF(own.clusterId().get());
+    fields.flush();
   }
 
   private PeerIdentity encrypt(NodeCertificates certificates, boolean isClient) throws IOException {

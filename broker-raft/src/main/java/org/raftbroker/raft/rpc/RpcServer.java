@@ -152,6 +152,7 @@ public final class RpcServer implements AutoCloseable {
       byte[] answer;
       int kind = ANSWER;
       try {
+        peer.requireSameCluster();
         answer = answers.answer(peer.peerId(), method, request);
       } catch (IOException | RuntimeException e) {
         log.atDebug().setCause(e).addKeyValue("method", method).log("refused call of another node");

@@ -105,6 +105,9 @@ public final class Access {
   }
 
   private void requirePolicy() {
+    if (policy.isUnreadable()) {
+      throw new BrokerException(Reason.ACCESS_UNAVAILABLE, CurrentPolicy.UNREADABLE);
+    }
     if (!policy.isConfirmed()) {
       throw CurrentPolicy.unknown();
     }

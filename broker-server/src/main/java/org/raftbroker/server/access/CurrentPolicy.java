@@ -12,13 +12,29 @@ import org.raftbroker.server.cluster.MapEditor;
 
 /** The policy in the newest cluster map that this node knows. Any thread; nothing blocks. */
 public final class CurrentPolicy {
+  public static final String UNREADABLE =
+      "the access policy has fields that this version does not know, so this node allows nothing; run a newer version";
+
+  private static final Policy ALLOWS_NOTHING = new Policy(AccessPolicy.getDefaultInstance());
+
   private final MapEditor editor;
-  private volatile Policy policy = new Policy(AccessPolicy.getDefaultInstance());
+  private volatile Policy policy = ALLOWS_NOTHING;
+  private volatile boolean unreadable;
   private volatile @Nullable CompletableFuture<?> confirmation;
 
   public CurrentPolicy(MapEditor editor) {
     this.editor = editor;
-    editor.current().watch(map -> policy = new Policy(Policy.decode(map.accessPolicy())));
+    editor.current().watch(map -> follow(Policy.decode(map.accessPolicy())));
+  }
+
+  private void follow(AccessPolicy stored) {
+    unreadable = !Policy.isUnderstood(stored);
+    policy = unreadable ? ALLOWS_NOTHING : new Policy(stored);
+  }
+
+  /** Returns whether a newer version wrote the policy; see {@link #UNREADABLE}. */
+  public boolean isUnreadable() {
+    return unreadable;
   }
 
   public Policy get() {

@@ -3,8 +3,11 @@ package org.raftbroker.server.cluster;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 
@@ -32,12 +35,16 @@ final class Bootstrap {
   /** The answers do not decide yet: ask again. */
   record Wait(String why) implements Decision {}
 
-  /** Decides from the answers of all other first members, by id; null if there is none. */
+  /**
+   * Decides what this node does.
+   *
+   * @param own what this node answers to the others
+   * @param answers of all other first members, by id; null if there is none
+   */
   static Decision decide(
-      String selfId,
-      String disk,
-      String terms,
-      SortedMap<String, @Nullable BootstrapResponse> answers) {
+      BootstrapResponse own, SortedMap<String, @Nullable BootstrapResponse> answers) {
+    String selfId = own.getMemberId();
+    String disk = own.getDisk();
     SortedMap<String, String> disks = new TreeMap<>(Map.of(selfId, disk));
     List<String> silent = new ArrayList<>();
     for (Map.Entry<String, @Nullable BootstrapResponse> entry : answers.entrySet()) {
@@ -56,10 +63,10 @@ final class Bootstrap {
         return new Wait(
             "the node at the address of %s calls itself %s"
                 .formatted(entry.getKey(), answer.getMemberId()));
-      } else if (!answer.getTerms().equals(terms)) {
+      } else if (!differences(own, answer).isEmpty()) {
         return new Wait(
-            "%s is configured for another cluster: %s, this node for %s"
-                .formatted(entry.getKey(), answer.getTerms(), terms));
+            "%s would start another cluster than this node: %s"
+                .formatted(entry.getKey(), differences(own, answer)));
       } else {
         disks.put(entry.getKey(), answer.getDisk());
       }
@@ -71,5 +78,22 @@ final class Bootstrap {
                 "this disk is empty, and while %s%s not answer, this node cannot know whether"
                     + " the cluster is new or it has lost its data",
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
+  }
+
+  /** Returns the settings on which two first members disagree, as text; empty if they agree. */
+  private static String differences(BootstrapResponse own, BootstrapResponse other) {
+    return Stream.of(
+            difference("cluster.shards", own.getShards(), other.getShards()),
+            difference("cluster.replicas", own.getReplicas(), other.getReplicas()),
+            difference("cluster.members", own.getFirstMembersList(), other.getFirstMembersList()),
+            difference("feature level", own.getSupportedLevel(), other.getSupportedLevel()))
+        .flatMap(Optional::stream)
+        .collect(Collectors.joining("; "));
+  }
+
+  private static Optional<String> difference(String name, Object own, Object other) {
+    return own.equals(other)
+        ? Optional.empty()
+        : Optional.of("%s is %s there and %s here".formatted(name, other, own));
   }
 }

@@ -10,7 +10,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
@@ -25,8 +28,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Brings this node into the cluster. With an empty disk, it finds out whether the cluster is new or
- * exists. Then it enters the node, with its addresses and disk, into the cluster map. Takes one
- * step at a time; any thread may ask how far it is.
+ * exists. Then it enters the node, with its addresses, disk and version, into the cluster map.
+ * Takes one step at a time; any thread may ask how far it is.
  */
 public final class ClusterJoin {
   private static final Logger log = LoggerFactory.getLogger(ClusterJoin.class);
@@ -36,8 +39,7 @@ public final class ClusterJoin {
 
   private final Disk disk;
   private final ClusterMember self;
-  private final String terms;
-  private final List<String> firstMembers;
+  private final Supplier<BootstrapResponse> ownAnswer;
   private final PeerConnections peers;
   private final MapEditor editor;
 
@@ -55,20 +57,24 @@ public final class ClusterJoin {
 
     /** Joins an existing cluster with an empty disk. */
     void join() throws IOException;
+
+    /** Returns the cluster's id; empty while it is unknown. */
+    String clusterId();
+
+    /** Records the id and the feature level of a map in which this node has registered. */
+    void belongsTo(ClusterMap map) throws IOException;
   }
 
-  /** The first members, who start a new cluster, must agree on {@code terms}. */
+  /** Starts nothing; {@code ownAnswer} is what this node tells the other first members. */
   public ClusterJoin(
       Disk disk,
       ClusterMember self,
-      String terms,
-      List<String> firstMembers,
+      Supplier<BootstrapResponse> ownAnswer,
       PeerConnections peers,
       MapEditor editor) {
     this.disk = disk;
     this.self = self;
-    this.terms = terms;
-    this.firstMembers = List.copyOf(firstMembers);
+    this.ownAnswer = ownAnswer;
     this.peers = peers;
     this.editor = editor;
   }
@@ -98,6 +104,7 @@ public final class ClusterJoin {
         removed = true;
         wait("this node was removed from the cluster; stop it, or restart it to add it again");
       } else {
+        disk.belongsTo(editor.current().map()); // its level may have risen
         waitsFor = null;
       }
     } catch (InterruptedException e) {
@@ -122,12 +129,14 @@ public final class ClusterJoin {
   }
 
   private void decide() throws IOException, InterruptedException {
+    BootstrapResponse own = ownAnswer.get();
+    List<String> firstMembers = own.getFirstMembersList();
     if (!firstMembers.contains(self.id())) {
       disk.join();
       log.atInfo().log("this node is not one of the first members; joining the cluster");
       return;
     }
-    Decision decision = Bootstrap.decide(self.id(), self.disk(), terms, askAll());
+    Decision decision = Bootstrap.decide(own, askAll(firstMembers));
     if (decision instanceof Begin begin) {
       log.atInfo()
           .addKeyValue("firstMembers", begin.firstDisks().keySet())
@@ -143,7 +152,8 @@ public final class ClusterJoin {
     }
   }
 
-  private SortedMap<String, @Nullable BootstrapResponse> askAll() throws InterruptedException {
+  private SortedMap<String, @Nullable BootstrapResponse> askAll(List<String> firstMembers)
+      throws InterruptedException {
     SortedMap<String, CompletableFuture<BootstrapResponse>> questions = new TreeMap<>();
     for (String id : firstMembers) {
       if (!id.equals(self.id())) {
@@ -162,8 +172,11 @@ public final class ClusterJoin {
     return answers;
   }
 
-  /** Enters this node, with its addresses and its disk, into the cluster map. */
-  private void register() throws InterruptedException {
+  /**
+   * Enters this node into the cluster map. Only then does an empty disk get the cluster's id: the
+   * change needs a majority, so a survivor of an earlier cluster cannot have supplied the map.
+   */
+  private void register() throws IOException, InterruptedException {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
       wait("no reachable node knows the cluster map yet");
@@ -182,7 +195,7 @@ public final class ClusterJoin {
       return;
     }
     try {
-      editor.change(this::withSelf).get(CHANGE_SECONDS, TimeUnit.SECONDS);
+      disk.belongsTo(editor.change(this::withSelf).get(CHANGE_SECONDS, TimeUnit.SECONDS));
       registered = true;
       waitsFor = null;
     } catch (ExecutionException | TimeoutException e) {
@@ -201,7 +214,17 @@ public final class ClusterJoin {
   }
 
   private ClusterMap withSelf(ClusterMap map) {
+    String clusterId = map.id().isEmpty() ? disk.clusterId() : map.id();
+    if (clusterId.isEmpty()) {
+      throw new BrokerException(Reason.CONFLICT, "none of the first members has registered yet");
+    }
+    if (!disk.clusterId().isEmpty() && !disk.clusterId().equals(clusterId)) {
+      throw new BrokerException(
+          Reason.NOT_A_PEER,
+          "it belongs to cluster %s, but this disk to cluster %s"
+              .formatted(clusterId, disk.clusterId()));
+    }
     ClusterMember known = map.member(self.id());
-    return map.withMember(known == null ? self : self.withState(known.state()));
+    return map.withId(clusterId).withMember(known == null ? self : self.withState(known.state()));
   }
 }

@@ -3,11 +3,13 @@ package org.raftbroker.server.cluster;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
+import org.raftbroker.raft.placement.Levels;
 
 /**
  * Changes the cluster map, from any node. It reads the map, changes it, and replaces it if it has
@@ -34,6 +36,7 @@ public record MapEditor(CurrentMap current, Shard shard) {
     CurrentMap.Versioned before = current.get();
     ClusterMap changed;
     try {
+      requireSupported(before.map().levels());
       changed = change.apply(before.map());
     } catch (BrokerException refusal) {
       return CompletableFuture.failedFuture(refusal);
@@ -57,5 +60,13 @@ public record MapEditor(CurrentMap current, Shard shard) {
                   .newerThan(before.version(), NEWS_MILLIS)
                   .thenCompose(newer -> attempt(change, left - 1));
             });
+  }
+
+  /** Keeps a version that is too old out of the cluster: without a change, it cannot register. */
+  private static void requireSupported(Levels levels) {
+    if (!levels.isSupported()) {
+      throw new BrokerException(
+          Reason.LEVEL_UNSUPPORTED, FeatureLevel.tooHigh("the cluster", levels.target()));
+    }
   }
 }

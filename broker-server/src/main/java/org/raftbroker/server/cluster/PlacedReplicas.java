@@ -12,10 +12,12 @@ import org.raftbroker.raft.placement.ClusterMap;
  * wanted before. While a replica moves, the old one still serves. Any thread.
  */
 public final class PlacedReplicas implements ReplicaDirectory {
+  private final CurrentMap current;
   private volatile List<List<String>> replicas;
   private volatile List<List<String>> placements;
 
   public PlacedReplicas(CurrentMap current) {
+    this.current = current;
     this.placements = current.map().placements();
     this.replicas = placements;
     current.watch(this::follow);
@@ -42,5 +44,10 @@ public final class PlacedReplicas implements ReplicaDirectory {
   @Override
   public List<String> replicas(int shard) {
     return replicas.get(shard);
+  }
+
+  @Override
+  public int level() {
+    return current.map().levels().level();
   }
 }

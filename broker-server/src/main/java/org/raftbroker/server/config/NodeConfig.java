@@ -14,6 +14,7 @@ import org.raftbroker.raft.health.DiskConfig;
 import org.raftbroker.raft.ratis.RaftConfig;
 import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.cluster.PlacementConfig;
+import org.raftbroker.server.cluster.UpgradeConfig;
 import org.raftbroker.server.console.ConsoleConfig;
 import org.raftbroker.server.grpc.LimitsConfig;
 import org.raftbroker.server.membership.Member;
@@ -46,6 +47,7 @@ public record NodeConfig(
     DeliveryConfig delivery,
     LimitsConfig limits,
     PlacementConfig placement,
+    UpgradeConfig upgrade,
     ConsoleConfig console,
     TracingConfig tracing,
     ShutdownConfig shutdown) {
@@ -106,6 +108,7 @@ public record NodeConfig(
             DeliveryConfig.read(yaml.section("delivery"), heapBytes),
             LimitsConfig.read(yaml.section("limits")),
             PlacementConfig.read(yaml.section("placement")),
+            UpgradeConfig.read(yaml.section("upgrade")),
             ConsoleConfig.read(yaml.section("http").section("console")),
             TracingConfig.read(yaml.section("tracing")),
             ShutdownConfig.read(yaml.section("shutdown")));

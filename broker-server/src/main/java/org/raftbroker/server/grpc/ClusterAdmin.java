@@ -15,10 +15,11 @@ import org.raftbroker.raft.placement.ClusterChange;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
 import org.raftbroker.raft.placement.Rebalance;
+import org.raftbroker.raft.placement.Upgrade;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 
-/** Administration of members and of placement. Runs on event loops and never blocks. */
+/** Administration of members, placement and upgrades. Runs on event loops and never blocks. */
 public record ClusterAdmin(CurrentMap current, MapEditor editor) {
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin
@@ -43,10 +44,11 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
             map, move.getShard(), move.getFromMemberId(), move.getToMemberId());
       }
       case PAUSE -> map.withPaused(request.getPause());
+      case FINALIZE -> request.getFinalize() ? Upgrade.finalized(map) : map;
       case CHANGE_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST,
-              "the request has no change; set one of drain, activate, remove, move, pause");
+              "the request has no change; set one of drain, activate, remove, move, pause, finalize");
     };
   }
 
@@ -57,13 +59,19 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
         ClusterDescription.newBuilder()
             .setVersion(known.version())
             .setReplicas(map.replicas())
-            .setPaused(map.paused());
+            .setPaused(map.paused())
+            .setClusterId(map.id())
+            .setLevel(map.levels().level())
+            .setTargetLevel(map.levels().target())
+            .setFinalizeAtMillis(map.levels().finalizeAtMillis());
     for (ClusterMember member : map.members().values()) {
       description.addMembers(
           org.raftbroker.proto.admin.ClusterMember.newBuilder()
               .setId(member.id())
               .setGrpcAddress(member.grpc())
-              .setState(state(member.state())));
+              .setState(state(member.state()))
+              .setVersion(member.version())
+              .setSupportedLevel(member.supportedLevel()));
     }
     for (int shard = 0; shard < map.placements().size(); shard++) {
       description.addShards(

@@ -158,7 +158,13 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           ARCHIVE_NOT_OPEN,
           ARCHIVE_UNAVAILABLE ->
           Code.UNAVAILABLE;
-      case TRANSFER_FAILED, MOVE_REFUSED, UNEXPECTED_LAST_ID, LEASE_LOST, SETTLED_OUT_OF_ORDER ->
+      case TRANSFER_FAILED,
+          MOVE_REFUSED,
+          UNEXPECTED_LAST_ID,
+          LEASE_LOST,
+          SETTLED_OUT_OF_ORDER,
+          LEVEL_TOO_LOW,
+          LEVEL_UNSUPPORTED ->
           Code.FAILED_PRECONDITION;
       case WORKER_REPLACED -> Code.ABORTED;
     };

@@ -19,7 +19,7 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
       ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
     String id = own.node().idIn(Objects.requireNonNullElse(headers.get(PeerCredentials.NAME), ""));
     PeerIdentity holder = ClientCertificates.ofConnection(call);
-    String terms = headers.get(PeerCredentials.TERMS);
+    String mismatch = id == null ? null : own.mismatch(id, headers);
     if (id == null) {
       refuse(call, Code.PERMISSION_DENIED, "the caller is no node, or has another cluster.name");
     } else if (own.node().certificates() != null && (holder == null || !holder.isNode(id))) {
@@ -27,12 +27,8 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
           call,
           Code.PERMISSION_DENIED,
           "the caller lacks the certificate of the node that it claims to be");
-    } else if (!own.terms().equals(terms)) {
-      refuse(
-          call,
-          Code.FAILED_PRECONDITION,
-          "this cluster has %s, the caller has %s; they must be the same on all nodes"
-              .formatted(own.terms(), terms));
+    } else if (mismatch != null) {
+      refuse(call, Code.FAILED_PRECONDITION, mismatch);
     } else {
       CallBudget.admit(call.getAttributes(), id);
       return next.startCall(call, headers);

@@ -1,15 +1,14 @@
 package org.raftbroker.server.peer;
 
 import io.grpc.CallOptions;
-import io.grpc.Channel;
 import io.grpc.ClientCall;
-import io.grpc.ClientInterceptors;
 import io.grpc.ConnectivityState;
 import io.grpc.Context;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
-import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import io.netty.channel.ChannelOption;
 import java.util.List;
@@ -42,10 +41,10 @@ final class PeerConnection {
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 3;
 
   private final Member peer;
+  private final PeerCredentials credentials;
   private final PeerConfig config;
   private final EventLoops loops;
   private final ManagedChannel channel;
-  private final Channel calls;
   private final Map<Integer, ForwardStream> streamByShard = new ConcurrentHashMap<>();
 
   private final AtomicLong lastReconnectNanos = new AtomicLong(System.nanoTime());
@@ -55,6 +54,7 @@ final class PeerConnection {
 
   PeerConnection(Member peer, PeerCredentials credentials, PeerConfig config, EventLoops loops) {
     this.peer = peer;
+    this.credentials = credentials;
     this.config = config;
     this.loops = loops;
     this.channel =
@@ -66,9 +66,6 @@ final class PeerConnection {
             .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
             .keepAliveTimeout(KEEP_ALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
             .build();
-    this.calls =
-        ClientInterceptors.intercept(
-            channel, MetadataUtils.newAttachHeadersInterceptor(credentials.metadata()));
   }
 
   /** Returns whether this connection uses the member's current address. */
@@ -106,7 +103,13 @@ final class PeerConnection {
     connectAgain();
     Context caller = Context.ROOT.attach();
     try {
-      return calls.newCall(method, options);
+      return new SimpleForwardingClientCall<>(channel.newCall(method, options)) {
+        @Override
+        public void start(Listener<A> listener, Metadata headers) {
+          credentials.addTo(headers); // for each call: the cluster's id may be known by now
+          super.start(listener, headers);
+        }
+      };
     } finally {
       Context.ROOT.detach(caller);
     }

@@ -1,25 +1,50 @@
 package org.raftbroker.server.peer;
 
 import io.grpc.Metadata;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.tls.NodeCredentials;
 
 /**
- * A node's name, and the settings that must be the same on all nodes, as readable text. Each call
- * between nodes carries both.
+ * A node's name, its cluster's id, and the settings that must be the same on all nodes. Each call
+ * between nodes carries them, each in its own header, so that later versions can add others.
+ *
+ * @param shards with another number, a node would search subjects in the wrong shards
  */
-public record PeerCredentials(NodeCredentials node, String terms) {
-  public static final Metadata.Key<String> NAME =
-      Metadata.Key.of("raftbroker-node", Metadata.ASCII_STRING_MARSHALLER);
+public record PeerCredentials(NodeCredentials node, int shards, boolean archive) {
+  public static final Metadata.Key<String> NAME = key("raftbroker-node");
+  private static final Metadata.Key<String> CLUSTER_ID = key("raftbroker-cluster-id");
+  private static final Metadata.Key<String> SHARDS = key("raftbroker-shards");
+  private static final Metadata.Key<String> ARCHIVE = key("raftbroker-archive");
 
-  /** Must match: with another number of shards, a node would search subjects in the wrong ones. */
-  public static final Metadata.Key<String> TERMS =
-      Metadata.Key.of("raftbroker-terms", Metadata.ASCII_STRING_MARSHALLER);
+  private static Metadata.Key<String> key(String name) {
+    return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+  }
 
-  /** Returns the metadata of a call; a new object each time, because gRPC writes to it. */
-  Metadata metadata() {
-    Metadata metadata = new Metadata();
-    metadata.put(NAME, node.name());
-    metadata.put(TERMS, terms);
-    return metadata;
+  /** Adds the headers of a call. */
+  public void addTo(Metadata headers) {
+    headers.put(NAME, node.name());
+    headers.put(CLUSTER_ID, node.clusterId().get());
+    headers.put(SHARDS, Integer.toString(shards));
+    headers.put(ARCHIVE, Boolean.toString(archive));
+  }
+
+  /** Returns why the caller cannot be in one cluster with this node; null if it can. */
+  public @Nullable String mismatch(String callerId, Metadata headers) {
+    String clusterId = Objects.requireNonNullElse(headers.get(CLUSTER_ID), "");
+    if (node.isForeign(clusterId)) {
+      return node.whyForeign(callerId, clusterId);
+    }
+    if (!Integer.toString(shards).equals(headers.get(SHARDS))) {
+      return differs("cluster.shards", shards, headers.get(SHARDS));
+    }
+    return Boolean.toString(archive).equals(headers.get(ARCHIVE))
+        ? null
+        : differs("archive.enabled", archive, headers.get(ARCHIVE));
+  }
+
+  private static String differs(String setting, Object own, @Nullable String other) {
+    return "this cluster has %s: %s, the caller has %s; it must be the same on all nodes"
+        .formatted(setting, own, other);
   }
 }

@@ -54,6 +54,14 @@ public final class CassandraArchive implements Archive {
     return archive;
   }
 
+  /**
+   * Creates the tables of a feature level. Versions below this level refuse the archive afterwards.
+   * Blocks; may be repeated.
+   */
+  public void raiseLevel(int level) {
+    connection.raiseLevel(level);
+  }
+
   @Override
   public CompletableFuture<Receipt> write(List<StoredMessage> messages, long nowMillis) {
     // A node that failed during the write may have lost a part of it, too.

@@ -97,6 +97,16 @@ final class Connection implements AutoCloseable {
     return now;
   }
 
+  /** Does what {@link Schema#raise} does; fails with an {@link ArchiveException}. */
+  void raiseLevel(int level) {
+    CqlSession session = connected().session();
+    try {
+      new Schema(config, session).raise(level);
+    } catch (RuntimeException e) {
+      throw failures.of("a change of the tables", e);
+    }
+  }
+
   private void tryToConnect() {
     CqlSession session = null;
     try {

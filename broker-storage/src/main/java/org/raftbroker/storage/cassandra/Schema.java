@@ -6,20 +6,19 @@ import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.metadata.Node;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Checks keyspace and tables of the archive, and creates what is missing. Several nodes may do so
- * at once.
+ * at once. The version of the tables is the feature level for which they were created.
  *
  * <p>Rows of {@code messages} are hardly ever changed, and most expire together with those written
  * at about the same time. {@code TimeWindowCompactionStrategy} is made for that: it merges the
@@ -31,8 +30,6 @@ import org.slf4j.LoggerFactory;
  * missed a purge must learn of it before the deletion is forgotten.
  */
 record Schema(CassandraConfig config, CqlSession session) {
-  static final int VERSION = 1;
-
   private static final String VERSION_TABLE = "schema_version";
   private static final String VERSION_NAME = "archive";
 
@@ -45,28 +42,33 @@ record Schema(CassandraConfig config, CqlSession session) {
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
 
-  /** Columns and options by table; that of the version is created first, its row written last. */
-  private static final Map<String, String> TABLES = new LinkedHashMap<>();
+  /** A table with its columns and options, and the first feature level that has it. */
+  private record Table(int level, String name, String definition) {}
 
-  static {
-    TABLES.put(VERSION_TABLE, "(name text PRIMARY KEY, version int) WITH");
-    TABLES.put(
-        "messages",
-        "(subject text, bucket bigint, id bigint, frame blob, parts int,"
-            + " PRIMARY KEY ((subject, bucket), id)) WITH "
-            + BY_DAY
-            + " AND");
-    TABLES.put(
-        "large_frames",
-        "(subject text, id bigint, part int, bytes blob,"
-            + " PRIMARY KEY ((subject, id), part)) WITH "
-            + BY_DAY
-            + " AND");
-    TABLES.put(
-        "buckets",
-        "(subject text, epoch bigint, bucket bigint, PRIMARY KEY ((subject, epoch), bucket)) WITH");
-    TABLES.put("epochs", "(subject text, epoch bigint, PRIMARY KEY (subject, epoch)) WITH");
-  }
+  /** The table of the version is created first, and its row is written last. */
+  private static final List<Table> TABLES =
+      List.of(
+          new Table(1, VERSION_TABLE, "(name text PRIMARY KEY, version int) WITH"),
+          new Table(
+              1,
+              "messages",
+              "(subject text, bucket bigint, id bigint, frame blob, parts int,"
+                  + " PRIMARY KEY ((subject, bucket), id)) WITH "
+                  + BY_DAY
+                  + " AND"),
+          new Table(
+              1,
+              "large_frames",
+              "(subject text, id bigint, part int, bytes blob,"
+                  + " PRIMARY KEY ((subject, id), part)) WITH "
+                  + BY_DAY
+                  + " AND"),
+          new Table(
+              1,
+              "buckets",
+              "(subject text, epoch bigint, bucket bigint, PRIMARY KEY ((subject, epoch), bucket)) WITH"),
+          new Table(
+              1, "epochs", "(subject text, epoch bigint, PRIMARY KEY (subject, epoch)) WITH"));
 
   /**
    * Creates missing tables; returns when all exist. Blocks.
@@ -86,44 +88,45 @@ record Schema(CassandraConfig config, CqlSession session) {
       createKeyspace();
     }
     Set<String> tables = tables();
-    if (tables.contains(VERSION_TABLE)) {
-      Integer version = version();
-      if (version != null) {
-        requireKnown(version);
-        return;
-      }
-    } else {
+    if (!tables.contains(VERSION_TABLE)) {
       requireNoneOfOurs(tables);
+    } else if (version() != 0) {
+      return;
     }
-    TABLES.forEach(this::createTable);
+    create(FeatureLevel.FIRST);
+  }
+
+  /** Creates the missing tables of all feature levels up to this one. Blocks. */
+  void raise(int level) {
+    if (version() < level) {
+      create(level);
+    }
+  }
+
+  private void create(int level) {
+    TABLES.stream().filter(table -> table.level <= level).forEach(this::createTable);
+    // With the level as the timestamp, a node that writes a lower version late changes nothing.
     run(
-        "INSERT INTO " + in(VERSION_TABLE) + " (name, version) VALUES (?, ?)",
+        "INSERT INTO "
+            + in(VERSION_TABLE)
+            + " (name, version) VALUES (?, ?) USING TIMESTAMP "
+            + level,
         VERSION_NAME,
-        VERSION);
+        level);
     log.atInfo()
         .addKeyValue("keyspace", config.keyspace())
-        .addKeyValue("version", VERSION)
+        .addKeyValue("version", level)
         .log("tables of the archive are ready");
   }
 
-  private void requireKnown(int version) {
-    if (version != VERSION) {
-      throw new ArchiveException(
-          String.format(
-              "%s has tables of version %s in keyspace %s, and this broker knows version %s; run"
-                  + " the version of the broker that made them, or set another cassandra.keyspace",
-              config.where(), version, config.keyspace(), VERSION));
-    }
-  }
-
   private void requireNoneOfOurs(Set<String> tables) {
-    for (String table : TABLES.keySet()) {
-      if (tables.contains(table)) {
+    for (Table table : TABLES) {
+      if (tables.contains(table.name)) {
         throw new ArchiveException(
             String.format(
                 "%s has a table %s in keyspace %s that no broker made; set another"
                     + " cassandra.keyspace",
-                config.where(), table, config.keyspace()));
+                config.where(), table.name, config.keyspace()));
       }
     }
   }
@@ -164,11 +167,16 @@ record Schema(CassandraConfig config, CqlSession session) {
         .collect(Collectors.toSet());
   }
 
-  /** Returns the tables' version; null if no broker has finished creating them. */
-  private @Nullable Integer version() {
+  /** Returns the tables' version; 0 if no broker has finished creating them. */
+  private int version() {
     String cql = "SELECT version FROM " + in(VERSION_TABLE) + " WHERE name = ?";
     Row row = session.execute(cql, VERSION_NAME).one();
-    return row == null ? null : row.getInt(0);
+    int version = row == null ? 0 : row.getInt(0);
+    if (version > FeatureLevel.supported()) {
+      throw new ArchiveException(
+          FeatureLevel.tooHigh("keyspace " + config.keyspace() + " of " + config.where(), version));
+    }
+    return version;
   }
 
   /**
@@ -176,9 +184,10 @@ record Schema(CassandraConfig config, CqlSession session) {
    * Cassandra that create the table at the same moment would each choose one, and the rows under
    * one of them would be lost.
    */
-  private void createTable(String name, String definition) {
-    UUID id = UUID.nameUUIDFromBytes(in(name).getBytes(StandardCharsets.UTF_8));
-    run("CREATE TABLE IF NOT EXISTS " + in(name) + " " + definition + " id = '" + id + "'");
+  private void createTable(Table table) {
+    String name = in(table.name);
+    UUID id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
+    run("CREATE TABLE IF NOT EXISTS " + name + " " + table.definition + " id = '" + id + "'");
   }
 
   /** Changes the schema; the driver then waits until the nodes agree on it. */

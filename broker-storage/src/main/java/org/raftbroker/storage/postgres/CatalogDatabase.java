@@ -77,6 +77,16 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
+  /** Migrates the tables to a feature level, after the checks of the first connection. */
+  void migrate(int level) {
+    var unused = pool();
+    try {
+      schema.migrate(server(), level);
+    } catch (FlywayException e) {
+      throw failures.of(e);
+    }
+  }
+
   private Connection connection(HikariDataSource pool) throws SQLException {
     try {
       return pool.getConnection();

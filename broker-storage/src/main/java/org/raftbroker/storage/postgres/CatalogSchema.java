@@ -6,9 +6,13 @@ import javax.sql.DataSource;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.MigrationInfo;
 import org.flywaydb.core.api.MigrationState;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
 
-/** Updates the tables to this version, and checks that they belong to this cluster. */
+/**
+ * Creates and migrates the tables, and checks that they belong to this cluster. The migration
+ * {@code V2_1} is the first one of feature level 2.
+ */
 record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
   private static final String MIGRATIONS = "classpath:org/raftbroker/storage/postgres";
 
@@ -18,8 +22,9 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
   private static final int LOCK_RETRIES = 30;
 
   /**
-   * Prepares the schema. Safe when several nodes do it at once: Flyway holds a lock in the
-   * database, and one row decides which cluster owns the catalog.
+   * Prepares the schema for the first feature level, unless it has a higher one. Safe when several
+   * nodes do it at once: Flyway holds a lock in the database, and one row decides which cluster
+   * owns the catalog.
    *
    * @throws org.flywaydb.core.api.FlywayException if a migration fails
    * @throws ArchiveException if the schema is newer, or belongs to another cluster
@@ -29,7 +34,7 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
       connection.setAutoCommit(true);
       requireUtf8(connection);
       requireSchemaOrRight(connection);
-      migrate(database);
+      migrate(database, FeatureLevel.FIRST);
       claim(connection);
     }
   }
@@ -61,7 +66,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  private void migrate(DataSource database) {
+  /** Applies the missing migrations of all feature levels up to this one. */
+  void migrate(DataSource database, int level) {
     Flyway flyway =
         Flyway.configure(CatalogSchema.class.getClassLoader())
             .loggers("slf4j")
@@ -70,6 +76,7 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
             .createSchemas(true)
             .locations(MIGRATIONS)
             .failOnMissingLocations(true)
+            .target(level + ".999?") // the question mark: this version need not exist
             .placeholderReplacement(false)
             .lockRetryCount(LOCK_RETRIES)
             .load();

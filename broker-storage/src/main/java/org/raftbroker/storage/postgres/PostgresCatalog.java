@@ -111,6 +111,14 @@ public final class PostgresCatalog implements Catalog {
     this.database = new CatalogDatabase(config, new CatalogSchema(config, clusterName, shards));
   }
 
+  /**
+   * Migrates the tables to a feature level. Versions that lack one of its migrations refuse the
+   * catalog afterwards. Blocks; may be repeated.
+   */
+  public void raiseLevel(int level) {
+    database.migrate(level);
+  }
+
   @Override
   public Optional<ArchivedShard> shard(int shard) {
     String sql =

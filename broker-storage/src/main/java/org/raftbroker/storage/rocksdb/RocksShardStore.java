@@ -260,6 +260,7 @@ public final class RocksShardStore implements AutoCloseable {
       }
       Position next =
           new Position(
+              changes.level(),
               changes.term(),
               changes.logIndex(),
               changes.timeMillis(),

@@ -25,6 +25,11 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   }
 
   @Override
+  public int level() {
+    return store.position.level();
+  }
+
+  @Override
   public long lastSubjectNumber() {
     return store.position.lastSubjectNumber();
   }

@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
@@ -32,7 +33,7 @@ import org.raftbroker.storage.VersionedMap;
  * them. In one family with rows that change all the time, each message was written several times.
  *
  * <pre>
- * P                                    position: format, term, log index, log time, last subject number, archive, subjects
+ * P                                    position: level, term, log index, log time, last subject number, archive, subjects
  * C                                    cluster map: version, content
  * S subject                            subject state, perhaps without its last messages: {@link SubjectRows}
  * N number                             subject name
@@ -65,8 +66,6 @@ import org.raftbroker.storage.VersionedMap;
  * </pre>
  */
 final class Rows {
-  static final int FORMAT = 11;
-
   static final byte[] MESSAGES_FAMILY = "messages".getBytes(StandardCharsets.UTF_8);
 
   static final byte POSITION = 'P';
@@ -113,9 +112,11 @@ final class Rows {
   }
 
   /**
+   * @param level the feature level; it comes first, because it decides how to read the rest
    * @param subjects how many exist
    */
   record Position(
+      int level,
       long term,
       long logIndex,
       long timeMillis,
@@ -123,7 +124,8 @@ final class Rows {
       ArchiveState archive,
       long subjects) {
 
-    static final Position START = new Position(0, -1, 0, 0, ArchiveState.NONE, 0);
+    static final Position START =
+        new Position(FeatureLevel.FIRST, 0, -1, 0, 0, ArchiveState.NONE, 0);
 
     JournalPosition journalEnd() {
       return new JournalPosition(timeMillis, logIndex + 1, 0);
@@ -131,7 +133,7 @@ final class Rows {
 
     byte[] value() {
       return ByteBuffer.allocate(93)
-          .putInt(FORMAT)
+          .putInt(level)
           .putLong(term)
           .putLong(logIndex)
           .putLong(timeMillis)
@@ -149,15 +151,12 @@ final class Rows {
 
     static Position of(byte[] value) {
       ByteBuffer in = ByteBuffer.wrap(value);
-      int format = in.getInt();
-      if (format != FORMAT) {
-        throw new IllegalStateException(
-            String.format(
-                "the store has format %s, this version reads format %s; start it with the version"
-                    + " that wrote it",
-                format, FORMAT));
+      int level = in.getInt();
+      if (level > FeatureLevel.supported()) {
+        throw new IllegalStateException(FeatureLevel.tooHigh("the store", level));
       }
       return new Position(
+          level,
           in.getLong(),
           in.getLong(),
           in.getLong(),

@@ -1,0 +1,37 @@
+package org.raftbroker.raft.placement;
+
+import org.raftbroker.message.FeatureLevel;
+
+/**
+ * The cluster's {@link FeatureLevel}, and its way to the next one.
+ *
+ * @param level the level that all shards and the archive have reached; its features may be used
+ * @param target the level that every member must support; above {@code level} while an upgrade is
+ *     being finalized
+ * @param supportedSinceMillis since when all members support a level above {@code target}; 0 if
+ *     they do not
+ * @param finalizeAtMillis when the cluster will finalize by itself; 0 if that is not planned
+ */
+public record Levels(int level, int target, long supportedSinceMillis, long finalizeAtMillis) {
+  /** Returns the levels of a new cluster: it needs no way back, so it finalizes at once. */
+  public static Levels ofNewCluster() {
+    return new Levels(FeatureLevel.FIRST, FeatureLevel.supported(), 0, 0);
+  }
+
+  /** Returns whether this program may be a member. */
+  public boolean isSupported() {
+    return target <= FeatureLevel.supported();
+  }
+
+  public Levels reached(int reached) {
+    return new Levels(Math.max(level, reached), target, supportedSinceMillis, finalizeAtMillis);
+  }
+
+  Levels withTimer(long sinceMillis, long atMillis) {
+    return new Levels(level, target, sinceMillis, atMillis);
+  }
+
+  Levels finalizing(int next) {
+    return new Levels(level, next, 0, 0);
+  }
+}
