@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
@@ -46,6 +47,7 @@ import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.RegisterWorker;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
@@ -139,6 +141,7 @@ final class ApplierTest {
                             .setId(1)
                             .setAttempts(2)
                             .build()))),
+            new RaiseLevel(FeatureLevel.FIRST),
             new ReplaceClusterMap(0, ByteString.copyFromUtf8("map")));
     Set<Class<?>> kinds = new HashSet<>();
     oneOfEach.forEach(command -> kinds.add(command.getClass()));
@@ -156,6 +159,12 @@ final class ApplierTest {
           .isEqualTo(submissions);
       assertThat(apply(1_000, command)).isNotNull();
     }
+  }
+
+  @Test
+  void theLevelRisesAndNeverFalls() {
+    assertThat(apply(1, new RaiseLevel(2))).isEqualTo(ids(2));
+    assertThat(apply(2, new RaiseLevel(1))).isEqualTo(ids(2));
   }
 
   @Test
@@ -715,6 +724,7 @@ final class ApplierTest {
         1,
         0,
         1,
+        FeatureLevel.FIRST,
         subjects,
         new ArrayList<>(),
         List.of(),

@@ -161,6 +161,7 @@ final class ApplyPropertyTest {
         right.term(),
         right.logIndex(),
         timeMillis,
+        right.level(),
         right.subjects(),
         right.messages(),
         reserved,

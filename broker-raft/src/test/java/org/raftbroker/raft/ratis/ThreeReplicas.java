@@ -57,6 +57,7 @@ import org.raftbroker.tls.NodeCredentials;
 final class ThreeReplicas implements AutoCloseable {
   static final Duration PATIENCE = Duration.ofSeconds(30);
   static final List<String> IDS = List.of("n1", "n2", "n3");
+  private static final SortedMap<String, String> FIRST_DISKS = new TreeMap<>(Map.of("n1", "d1"));
   private static final List<String> ALL_IDS = List.of("n1", "n2", "n3", "n4", "n5");
 
   private final Path root;
@@ -103,7 +104,10 @@ final class ThreeReplicas implements AutoCloseable {
         (id, address) ->
             members.put(
                 id, new ClusterMember(id, "", address, "", "", ClusterMember.State.ACTIVE)));
-    map = new ClusterMap(3, false, members, placements, ByteString.EMPTY);
+    map =
+        ClusterMap.of(3, placements.size(), members.values())
+            .withPlacements(placements)
+            .withId(ClusterId.of(FIRST_DISKS));
     running().forEach(node -> node.ratis.follow(map));
   }
 
@@ -269,10 +273,11 @@ final class ThreeReplicas implements AutoCloseable {
       ratis.start(this);
       if (ratis.isUndecided() && IDS.contains(id) && !bootstrapped.contains(id)) {
         List<List<String>> everywhere = Collections.nCopies(shards, IDS);
-        ratis.bootstrap(new TreeMap<>(Map.of(id, id)), everywhere, this);
+        ratis.bootstrap(FIRST_DISKS, everywhere, this);
         bootstrapped.add(id);
       } else if (ratis.isUndecided()) {
         ratis.join();
+        ratis.belongsTo(ClusterMap.of(3, shards, List.of()).withId(ClusterId.of(FIRST_DISKS)));
       }
       if (map != null) {
         ratis.follow(map);

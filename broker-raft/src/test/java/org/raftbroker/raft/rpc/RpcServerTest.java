@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -29,18 +30,32 @@ class RpcServerTest {
 
   private final CountDownLatch slow = new CountDownLatch(1);
   private final AtomicInteger asked = new AtomicInteger();
+  private final AtomicReference<String> clusterId = new AtomicReference<>("");
   private final int port = PortBlock.onePort();
   private final String address = "127.0.0.1:" + port;
   private final RpcServer server =
       new RpcServer(
           new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
-          N1,
+          N1.withClusterId(clusterId::get),
           MAX_BYTES,
           this::answer);
 
   @BeforeEach
   void start() throws IOException {
     server.start();
+  }
+
+  @Test
+  void anotherClusterIdIsRefusedAsSoonAsTheOwnIsKnown() throws IOException {
+    NodeCredentials survivor = new NodeCredentials("test", "n2", null, () -> "old");
+    try (RpcConnection earlier = RpcConnection.open("n1", address, survivor)) {
+      clusterId.set("restored");
+
+      assertThatThrownBy(() -> earlier.call(ECHO, new byte[0], () -> {}))
+          .hasMessageContaining("n2 has the data of cluster old, but n1 of cluster restored");
+    }
+    assertThatThrownBy(() -> RpcConnection.open("n1", address, survivor))
+        .hasMessageContaining("n1 has the data of cluster restored, but n2 of cluster old");
   }
 
   @AfterEach

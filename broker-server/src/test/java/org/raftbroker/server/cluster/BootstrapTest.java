@@ -14,7 +14,7 @@ import org.raftbroker.server.cluster.Bootstrap.Join;
 import org.raftbroker.server.cluster.Bootstrap.Wait;
 
 class BootstrapTest {
-  private static final String TERMS = "cluster c";
+  private static final int SHARDS = 3;
 
   @Test
   void aNodeAloneFoundsItsCluster() {
@@ -41,7 +41,7 @@ class BootstrapTest {
   void oneThatWasFasterHasBegunWithThisVeryDisk() {
     Map<String, String> disks = Map.of("n1", "d1", "n2", "d2", "n3", "d3");
     SortedMap<String, @Nullable BootstrapResponse> answers =
-        answers(answer("n2", "d2", TERMS, true, disks));
+        answers(answer("n2", "d2", SHARDS, true, disks));
     answers.put("n3", null);
 
     assertThat(decide(answers)).isEqualTo(begin(disks));
@@ -51,22 +51,31 @@ class BootstrapTest {
   void aDiskThatTheFirstMembersDoNotKnowIsANewOneInAnOldPlace() {
     Map<String, String> disks = Map.of("n1", "the-lost-one", "n2", "d2", "n3", "d3");
 
-    assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", TERMS, true, disks))))
+    assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", SHARDS, true, disks))))
         .isInstanceOf(Join.class);
   }
 
   @Test
   void oneThatHasDataAndDoesNotRememberHowItBeganIsEnough() {
-    assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", TERMS, true, Map.of()))))
+    assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", SHARDS, true, Map.of()))))
         .isInstanceOf(Join.class);
   }
 
   @Test
   void firstMembersThatWantDifferentClustersWaitAndSayWhy() {
-    assertThat(decide(answers(answer("n2", "d2", "cluster other", false, Map.of()))))
+    assertThat(decide(answers(answer("n2", "d2", 5, false, Map.of()))))
         .isInstanceOfSatisfying(
             Wait.class,
-            wait -> assertThat(wait.why()).contains("n2", "cluster other", "cluster c"));
+            wait -> assertThat(wait.why()).contains("n2", "cluster.shards is 5 there and 3 here"));
+  }
+
+  @Test
+  void firstMembersMustSupportTheSameLevel() {
+    BootstrapResponse newer = empty("n2", "d2").toBuilder().setSupportedLevel(2).build();
+
+    assertThat(decide(answers(newer)))
+        .isInstanceOfSatisfying(
+            Wait.class, wait -> assertThat(wait.why()).contains("feature level is 2 there"));
   }
 
   @Test
@@ -81,22 +90,22 @@ class BootstrapTest {
   }
 
   private static Decision decide(SortedMap<String, @Nullable BootstrapResponse> answers) {
-    return Bootstrap.decide("n1", "d1", TERMS, answers);
+    return Bootstrap.decide(empty("n1", "d1"), answers);
   }
 
   private static BootstrapResponse answer(
-      String id, String disk, String terms, boolean bootstrapped, Map<String, String> firstDisks) {
+      String id, String disk, int shards, boolean bootstrapped, Map<String, String> firstDisks) {
     return BootstrapResponse.newBuilder()
         .setMemberId(id)
         .setDisk(disk)
-        .setTerms(terms)
+        .setShards(shards)
         .setBootstrapped(bootstrapped)
         .putAllFirstDisks(firstDisks)
         .build();
   }
 
   private static BootstrapResponse empty(String id, String disk) {
-    return answer(id, disk, TERMS, false, Map.of());
+    return answer(id, disk, SHARDS, false, Map.of());
   }
 
   private static SortedMap<String, @Nullable BootstrapResponse> answers(BootstrapResponse... all) {

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
+import org.raftbroker.raft.placement.Levels;
 import org.raftbroker.server.ReplicaOfOne;
 
 class MapEditorTest {
@@ -38,6 +39,18 @@ class MapEditorTest {
 
       assertThat(added.get(10, TimeUnit.SECONDS)).isEqualTo(WITH);
       assertThat(here.get().version()).isGreaterThan(elsewhere.get().version());
+    }
+  }
+
+  @Test
+  void aMapAboveTheLevelOfThisProgramIsNotChanged(@TempDir Path directory) throws Exception {
+    try (ReplicaOfOne shard = new ReplicaOfOne(directory)) {
+      CurrentMap finalized = new CurrentMap(WITHOUT.withLevels(new Levels(1, 99, 0, 0)));
+
+      assertThat(new MapEditor(finalized, shard).change(map -> map.withMember(RETURNING)))
+          .failsWithin(10, TimeUnit.SECONDS)
+          .withThrowableThat()
+          .withMessageContaining("the cluster has feature level 99");
     }
   }
 }

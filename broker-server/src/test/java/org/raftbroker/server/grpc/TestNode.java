@@ -60,7 +60,7 @@ import org.raftbroker.tls.NodeCredentials;
  */
 public final class TestNode implements AutoCloseable {
   public static final PeerCredentials CREDENTIALS =
-      new PeerCredentials(new NodeCredentials("test", "n1", null), "for tests");
+      new PeerCredentials(new NodeCredentials("test", "n1", null), 1, false);
 
   private static final int SHARDS = 3;
 

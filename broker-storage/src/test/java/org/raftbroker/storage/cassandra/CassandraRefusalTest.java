@@ -100,11 +100,11 @@ final class CassandraRefusalTest {
       session.execute(
           "INSERT INTO "
               + config.keyspace()
-              + ".schema_version (name, version) VALUES ('archive', 2)");
+              + ".schema_version (name, version) VALUES ('archive', 99)");
     }
 
     assertThat(awaitRefusal(config))
-        .contains("tables of version 2", "keyspace " + config.keyspace(), "knows version 1");
+        .contains("feature level 99", "keyspace " + config.keyspace(), "run a newer version");
   }
 
   @Test

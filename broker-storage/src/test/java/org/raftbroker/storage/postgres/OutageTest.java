@@ -216,7 +216,7 @@ final class OutageTest {
         "INSERT INTO %s.flyway_schema_history SELECT installed_rank + 99, '99', 'later', type,"
                 .formatted(config.schema())
             + " 'V99__later.sql', checksum, installed_by, installed_on, execution_time, success"
-            + " FROM %s.flyway_schema_history WHERE version = '1'".formatted(config.schema()));
+            + " FROM %s.flyway_schema_history WHERE version = '1.1'".formatted(config.schema()));
 
     assertRefused(config, "has version 99, which a newer RaftBroker wrote");
   }

@@ -357,6 +357,21 @@ final class PostgresCatalogTest {
   }
 
   @Test
+  void tablesOfALevelAppearOnlyWhenItIsRaised() throws Exception {
+    String exists = "SELECT count(to_regclass('" + config.schema() + ".of_level_90'))";
+    catalog.open(0, life(1), 0);
+    catalog.raiseLevel(89);
+    assertThat(TestPostgres.sql(exists)).isEqualTo("0");
+
+    catalog.raiseLevel(90);
+
+    assertThat(TestPostgres.sql(exists)).isEqualTo("1");
+    try (PostgresCatalog restarted = new PostgresCatalog(config, "ours", 3)) {
+      assertThat(restarted.shard(0)).isPresent();
+    }
+  }
+
+  @Test
   void schemaOfAnotherClusterIsRefused() {
     catalog.open(0, life(1), 0);
 

@@ -16,8 +16,8 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.log.LogProto;
 
 /**
- * Pins the values of rows that resemble messages of the API. If these bytes must change, raise
- * {@link Rows#FORMAT}.
+ * Pins the values of rows that resemble messages of the API. If these bytes must change, add a
+ * feature level.
  */
 final class DiskFormatTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("b");
@@ -80,6 +80,6 @@ final class DiskFormatTest {
   }
 
   private static void assertBytes(byte[] value, String hex) {
-    assertThat(HexFormat.of().formatHex(value)).as("in format %s", Rows.FORMAT).isEqualTo(hex);
+    assertThat(HexFormat.of().formatHex(value)).isEqualTo(hex);
   }
 }

@@ -144,6 +144,7 @@ final class EntryWriter {
             TERM,
             store.appliedIndex() + 1,
             timeMillis,
+            store.view().level(),
             subjects,
             messages,
             reserved,

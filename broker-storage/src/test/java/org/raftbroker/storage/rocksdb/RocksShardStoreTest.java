@@ -566,8 +566,8 @@ final class RocksShardStoreTest {
     // Try twice: the first refusal must release the directory's lock.
     for (int round = 0; round < 2; round++) {
       assertThatThrownBy(() -> stores.open(path))
-          .hasMessageContaining("format 99")
-          .hasMessageContaining("format " + Rows.FORMAT);
+          .hasMessageContaining("feature level 99")
+          .hasMessageContaining("only up to level");
     }
   }
 

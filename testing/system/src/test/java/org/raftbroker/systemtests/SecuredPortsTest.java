@@ -132,11 +132,7 @@ class SecuredPortsTest {
         cluster.client(
             cluster.address(1),
             own,
-            Map.of(
-                "raftbroker-node",
-                N3,
-                "raftbroker-terms",
-                "cluster.shards: 3, archive.enabled: false"));
+            Map.of("raftbroker-node", N3, "raftbroker-shards", "3", "raftbroker-archive", "false"));
     if (outcome(peer, ClusterGrpc.getReadClockMethod()) == Status.Code.OK) {
       ports.add("peer");
     }
@@ -146,7 +142,9 @@ class SecuredPortsTest {
   private static boolean greets(Socket socket) {
     try (socket) {
       socket.setSoTimeout((int) BOUND.toMillis());
-      new DataOutputStream(socket.getOutputStream()).writeUTF(N3);
+      DataOutputStream out = new DataOutputStream(socket.getOutputStream());
+      out.writeUTF(N3);
+      out.writeUTF(""); // no cluster id
       return new DataInputStream(socket.getInputStream()).readUTF().endsWith("/n1");
     } catch (IOException refused) {
       return false;

@@ -36,6 +36,8 @@ public final class BrokerProcess {
   private volatile @Nullable Process process;
 
   /** Creates the node without starting it. */
+  private volatile @Nullable Path launcher;
+
   public BrokerProcess(NodePlace place, Path configFile, Path logFile) {
     this.place = place;
     this.configFile = configFile;
@@ -48,6 +50,11 @@ public final class BrokerProcess {
 
   public NodePlace place() {
     return place;
+  }
+
+  /** Uses another build of {@code bin/broker-server} from the next start on. */
+  public void install(Path otherLauncher) {
+    launcher = otherLauncher;
   }
 
   public Path configFile() {
@@ -72,7 +79,7 @@ public final class BrokerProcess {
       throw new IllegalStateException(id() + " is running already, as process " + pid());
     }
     List<String> command = new ArrayList<>(place.commandPrefix());
-    command.add(ServerProgram.launcher().toString());
+    command.add((launcher == null ? ServerProgram.launcher() : launcher).toString());
     command.add("--config");
     command.add(configFile.toString());
     try {

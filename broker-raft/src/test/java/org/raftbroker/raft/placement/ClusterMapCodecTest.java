@@ -1,0 +1,42 @@
+package org.raftbroker.raft.placement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.UnknownFieldSet;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class ClusterMapCodecTest {
+  private static final ClusterMember MEMBER =
+      new ClusterMember("n1", "a:1", "a:2", "a:3", "disk", ClusterMember.State.ACTIVE, "1.0.0", 4);
+  private static final ClusterMap MAP =
+      ClusterMap.of(3, 1, List.of(MEMBER)).withId("id").withLevels(new Levels(1, 2, 3, 4));
+
+  @Test
+  void aMapSurvivesItsEncoding() {
+    assertThat(ClusterMapCodec.decode(ClusterMapCodec.encode(MAP))).isEqualTo(MAP);
+  }
+
+  @Test
+  void fieldsOfANewerVersionSurviveAChange() {
+    var newer = ClusterMapCodec.toProto(MAP).toBuilder().setUnknownFields(field(97));
+    newer.getMembersBuilder(0).setUnknownFields(field(98));
+    newer.getShardsBuilder(0).setUnknownFields(field(99));
+
+    var changed =
+        ClusterMapCodec.toProto(
+            ClusterMapCodec.fromProto(newer.build())
+                .withMember(MEMBER.withState(ClusterMember.State.DRAINING))
+                .withPlacement(0, List.of("n1")));
+
+    assertThat(changed.getUnknownFields()).isEqualTo(field(97));
+    assertThat(changed.getMembers(0).getUnknownFields()).isEqualTo(field(98));
+    assertThat(changed.getShards(0).getUnknownFields()).isEqualTo(field(99));
+  }
+
+  private static UnknownFieldSet field(int number) {
+    return UnknownFieldSet.newBuilder()
+        .addField(number, UnknownFieldSet.Field.newBuilder().addVarint(1).build())
+        .build();
+  }
+}

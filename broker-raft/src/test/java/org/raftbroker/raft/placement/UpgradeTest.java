@@ -1,0 +1,65 @@
+package org.raftbroker.raft.placement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class UpgradeTest {
+  private static final Duration WEEK = Duration.ofDays(7);
+  private static final long NOW = 1_000;
+  private static final long DUE = NOW + WEEK.toMillis();
+  private static final ClusterMap UPGRADED =
+      ClusterMap.of(3, 1, List.of(member("n1", 2), member("n2", 2), member("n3", 2)))
+          .withLevels(new Levels(1, 1, 0, 0));
+
+  @Test
+  void finalizingSetsTheTargetAndLeavesTheLevelToTheShards() {
+    assertThat(Upgrade.finalized(UPGRADED).levels()).isEqualTo(new Levels(1, 2, 0, 0));
+  }
+
+  @Test
+  void finalizingTwiceChangesNothing() {
+    ClusterMap once = Upgrade.finalized(UPGRADED);
+
+    assertThat(Upgrade.finalized(once)).isEqualTo(once);
+  }
+
+  @Test
+  void aMajorityIsNotEnough() {
+    ClusterMap mixed = UPGRADED.withMember(member("n3", 1));
+
+    assertThatThrownBy(() -> Upgrade.finalized(mixed)).hasMessageContaining("not supported by n3");
+    assertThat(Upgrade.timed(mixed, WEEK, NOW)).isEqualTo(mixed);
+  }
+
+  @Test
+  void theTimerFinalizesWhenItHasRunOut() {
+    ClusterMap timed = Upgrade.timed(UPGRADED, WEEK, NOW);
+
+    assertThat(Upgrade.timed(timed, WEEK, DUE - 1).levels()).isEqualTo(new Levels(1, 1, NOW, DUE));
+    assertThat(Upgrade.timed(timed, WEEK, DUE).levels()).isEqualTo(new Levels(1, 2, 0, 0));
+  }
+
+  @Test
+  void aRollbackOfOneMemberResetsTheTimerButARestartDoesNot() {
+    ClusterMap timed = Upgrade.timed(UPGRADED, WEEK, NOW);
+
+    assertThat(timed.withMember(member("n3", 2)).levels()).isEqualTo(timed.levels());
+    assertThat(timed.withMember(member("n3", 1)).levels()).isEqualTo(UPGRADED.levels());
+  }
+
+  @Test
+  void aRunningTimerCanBeTurnedOff() {
+    ClusterMap timed = Upgrade.timed(UPGRADED, WEEK, NOW);
+
+    assertThat(Upgrade.timed(timed, Duration.ZERO, DUE).levels())
+        .isEqualTo(new Levels(1, 1, NOW, 0));
+  }
+
+  private static ClusterMember member(String id, int level) {
+    return new ClusterMember(id, "", "", "", "", ClusterMember.State.ACTIVE, "v" + level, level);
+  }
+}

@@ -1,0 +1,44 @@
+package org.raftbroker.storage.rocksdb;
+
+import java.lang.reflect.Field;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** The rows of a store as text, for the golden data. */
+public final class StoreRows {
+  private static final HexFormat HEX = HexFormat.of();
+
+  private StoreRows() {}
+
+  /** Returns a line for each row: its kind, the rest of its key, and its value. */
+  public static List<String> of(RocksShardStore store) {
+    List<String> lines = new ArrayList<>();
+    for (var family : List.of(store.db.rows, store.db.messages)) {
+      store.db.scan(
+          family,
+          new byte[] {0},
+          new byte[] {Byte.MAX_VALUE},
+          row -> {
+            byte[] key = row.key();
+            String rest = HEX.formatHex(key, 1, key.length);
+            return lines.add(
+                ((char) key[0] + " " + rest + " = " + HEX.formatHex(row.value())).strip());
+          });
+    }
+    return lines;
+  }
+
+  /** Returns all kinds of rows that {@link Rows} declares. */
+  public static Set<Character> kinds() throws IllegalAccessException {
+    Set<Character> kinds = new TreeSet<>();
+    for (Field field : Rows.class.getDeclaredFields()) {
+      if (field.getType() == byte.class) {
+        kinds.add((char) field.getByte(null));
+      }
+    }
+    return kinds;
+  }
+}
