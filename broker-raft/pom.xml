@@ -5,7 +5,7 @@
   <parent>
     <groupId>org.raftbroker</groupId>
     <artifactId>raftbroker</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>1.0.0</version>
   </parent>
 
   <artifactId>broker-raft</artifactId>
@@ -93,6 +93,11 @@
     <dependency>
       <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.rocksdb</groupId>
+      <artifactId>rocksdbjni</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

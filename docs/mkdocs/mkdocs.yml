@@ -49,6 +49,7 @@ nav:
       - Installation: repository/deploy/distribution/README.md
       - security.md
       - operations.md
+      - Upgrade: upgrade.md
       - kubernetes.md
       - monitoring.md
       - tracing.md
@@ -59,6 +60,7 @@ nav:
       - configuration.md
       - errors.md
       - limits.md
+      - compatibility.md
       - repository/CHANGELOG.md
   - Explanation:
       - concepts.md

@@ -192,6 +192,25 @@ def install(installation):
     require("hello" in page("forward"), "the message was not fetched through the forwarded port")
 
 
+def upgrade_and_rollback(installation):
+    """Only one image exists, so a setting makes the new revision. RollingUpgradeTest changes the program."""
+    before = installation.file.read_text()
+    setting = {"helm": "  upgrade: {finalizeAfter: 30d}\n", "kustomize": "      - BROKER_UPGRADE_FINALIZEAFTER=30d\n"}
+    cluster_id = json.loads(brokerctl("--output json cluster"))["clusterId"]
+
+    def replace_all_nodes(change):
+        running = containers()
+        change()
+        await_nodes(3)
+        require(not containers() & running, "a container has not restarted")
+
+    replace_all_nodes(lambda: installation.apply(before + setting[installation.tool]))
+    installation.file.write_text(before)
+    replace_all_nodes(lambda: page("helm rollback" if installation.tool == "helm" else "kustomize apply"))
+    page("finalize")
+    require(cluster_id in brokerctl("cluster"), "the cluster has another id")
+
+
 def restart(_):
     running = containers()
     page("restart")
@@ -350,7 +369,7 @@ def cert_manager_renewal(_):
     await_renewal(lambda: shell(patch))
 
 
-STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
+STEPS = [install, upgrade_and_rollback, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
 STEPS += [reinstall, bad_update, production, cert_manager_renewal, restart]
 
 

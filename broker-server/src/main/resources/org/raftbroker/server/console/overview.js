@@ -3,7 +3,7 @@
 import {get} from "./api.js";
 import {Chart} from "./chart.js";
 import {el, LiveTable, setText, show} from "./dom.js";
-import {brief, bytes, clock, count, latency, plural, span} from "./format.js";
+import {brief, bytes, clock, count, latency, moment, plural, span} from "./format.js";
 import {lacksWorker} from "./groups.js";
 import {sum} from "./history.js";
 import {answersOf, consoleOf, silenceOf, stateOf} from "./members.js";
@@ -38,6 +38,7 @@ export class Overview {
       {name: "Leads", cell: (row) => plural(row.leads, "shard")},
       {name: "Stores", cell: (row) => plural(row.replicas, "shard")},
       {name: "Subscriptions", cell: (row) => (row.answer ? count(row.answer.subscriptions) : "–")},
+      {name: "Version", cell: (row) => row.version || "–"},
       {name: "gRPC address", cell: (row) => ({text: row.member.grpcAddress, kind: "code"})},
       {name: "Console", cell: (row) => (row.own ? "this one" : row.member.state !== "UP" ? "–" : {text: "open", href: consoleOf(row.member), title: `console of ${row.member.id}`})},
     ], (row) => row.member.id, "This node does not know any members.");
@@ -52,12 +53,13 @@ export class Overview {
     ], (row) => row.shard, "This node does not know any shards yet.");
     this.events = el("ol", {class: "events"});
     this.silence = el("p", {class: "problem", role: "status", hidden: true});
+    this.level = el("p", {class: "hint"});
     this.about = el("p", {class: "hint"});
     this.element = el("div", {},
       el("h1", {class: "unseen"}, "Overview"),
       this.silence, tiles,
       el("div", {class: "charts"}, this.charts.map((chart) => chart.element)),
-      el("section", {class: "card", "aria-labelledby": "nodes-title"}, el("h2", {id: "nodes-title"}, "Nodes"), this.nodes.element),
+      el("section", {class: "card", "aria-labelledby": "nodes-title"}, el("h2", {id: "nodes-title"}, "Nodes"), this.nodes.element, this.level),
       el("section", {class: "card", "aria-labelledby": "shards-title"}, el("h2", {id: "shards-title"}, "Shards"), this.shards.element),
       el("section", {class: "card", "aria-labelledby": "events-title"}, el("h2", {id: "events-title"}, "Recent changes"), this.events),
       this.about);
@@ -126,9 +128,11 @@ export class Overview {
       answer: overview.nodes[member.id],
       own: member.id === node.nodeId,
       place: cluster.members.find((other) => other.id === member.id)?.state,
+      version: cluster.members.find((other) => other.id === member.id)?.version,
       leads: shards.filter((shard) => shard.leader === member.id).length,
       replicas: shards.filter((shard) => shard.replicas.some((other) => other.id === member.id)).length,
     })));
+    setText(this.level, levelOf(cluster));
     this.shards.update(shards);
     setText(this.about, `RaftBroker ${node.version}. ${node.nodeId} has been running for ${span(Date.now() - Number(node.startedAtMillis))}.`
       + (cluster.paused ? " Replicas do not move automatically: that is paused." : ""));
@@ -140,6 +144,16 @@ export class Overview {
     this.events.replaceChildren(...(events.length ? events : [{text: "Nothing has changed since you opened this page."}]).map((event) =>
       el("li", {class: event.kind || null}, event.at ? el("time", {}, clock(event.at)) : null, event.text)));
   }
+}
+
+/** Returns the cluster's feature level, and whether a rollback is possible. */
+function levelOf({level, targetLevel, finalizeAtMillis, members}) {
+  if (targetLevel > level) return `Feature level ${level}, rising to ${targetLevel}. A rollback is no longer possible.`;
+  const highest = Math.max(...members.map((member) => member.supportedLevel));
+  if (highest <= level) return `Feature level ${level}.`;
+  const behind = members.filter((member) => member.supportedLevel < highest).map((member) => member.id);
+  const until = Number(finalizeAtMillis) ? moment(finalizeAtMillis) : "the upgrade is finalized";
+  return `Feature level ${level}. All nodes ${behind.length ? `but ${behind.join(", ")} ` : ""}support level ${highest}. A rollback is possible until ${until}.`;
 }
 
 /** Returns for each shard its replicas according to the cluster map, its leader, its most current replica and this node's own. */
