@@ -1118,9 +1118,17 @@ type ClusterDescription struct {
 	Members  []*ClusterMember  `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
 	Shards   []*ShardPlacement `protobuf:"bytes,5,rep,name=shards,proto3" json:"shards,omitempty"`
 	// Shards whose replicas will move, because they are not placed as they should be. Empty while paused.
-	Misplaced     []int32 `protobuf:"varint,6,rep,packed,name=misplaced,proto3" json:"misplaced,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Misplaced []int32 `protobuf:"varint,6,rep,packed,name=misplaced,proto3" json:"misplaced,omitempty"`
+	// A random id that tells clusters with the same name apart. Empty until the first node has started completely.
+	ClusterId string `protobuf:"bytes,7,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The feature level in effect: it decides which features can be used.
+	Level int32 `protobuf:"varint,8,opt,name=level,proto3" json:"level,omitempty"`
+	// Higher than level while an upgrade is being finalized; otherwise the same. Only versions that support it can run.
+	TargetLevel int32 `protobuf:"varint,9,opt,name=target_level,json=targetLevel,proto3" json:"target_level,omitempty"`
+	// When the cluster will finalize an upgrade by itself, in milliseconds since the Unix epoch. 0: it is not planned.
+	FinalizeAtMillis int64 `protobuf:"varint,10,opt,name=finalize_at_millis,json=finalizeAtMillis,proto3" json:"finalize_at_millis,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ClusterDescription) Reset() {
@@ -1195,13 +1203,45 @@ func (x *ClusterDescription) GetMisplaced() []int32 {
 	return nil
 }
 
+func (x *ClusterDescription) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *ClusterDescription) GetLevel() int32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *ClusterDescription) GetTargetLevel() int32 {
+	if x != nil {
+		return x.TargetLevel
+	}
+	return 0
+}
+
+func (x *ClusterDescription) GetFinalizeAtMillis() int64 {
+	if x != nil {
+		return x.FinalizeAtMillis
+	}
+	return 0
+}
+
 type ClusterMember struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	GrpcAddress   string                 `protobuf:"bytes,2,opt,name=grpc_address,json=grpcAddress,proto3" json:"grpc_address,omitempty"`
-	State         ClusterMember_State    `protobuf:"varint,3,opt,name=state,proto3,enum=broker.admin.ClusterMember_State" json:"state,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Id          string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	GrpcAddress string                 `protobuf:"bytes,2,opt,name=grpc_address,json=grpcAddress,proto3" json:"grpc_address,omitempty"`
+	State       ClusterMember_State    `protobuf:"varint,3,opt,name=state,proto3,enum=broker.admin.ClusterMember_State" json:"state,omitempty"`
+	// The version that the member last ran. Empty if it has never started.
+	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
+	// The highest feature level that this version supports. 0 if the member has never started.
+	SupportedLevel int32 `protobuf:"varint,5,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClusterMember) Reset() {
@@ -1253,6 +1293,20 @@ func (x *ClusterMember) GetState() ClusterMember_State {
 		return x.State
 	}
 	return ClusterMember_STATE_UNSPECIFIED
+}
+
+func (x *ClusterMember) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *ClusterMember) GetSupportedLevel() int32 {
+	if x != nil {
+		return x.SupportedLevel
+	}
+	return 0
 }
 
 type ShardPlacement struct {
@@ -1317,6 +1371,7 @@ type ChangeClusterRequest struct {
 	//	*ChangeClusterRequest_Remove
 	//	*ChangeClusterRequest_Move
 	//	*ChangeClusterRequest_Pause
+	//	*ChangeClusterRequest_Finalize
 	Change        isChangeClusterRequest_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1404,6 +1459,15 @@ func (x *ChangeClusterRequest) GetPause() bool {
 	return false
 }
 
+func (x *ChangeClusterRequest) GetFinalize() bool {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeClusterRequest_Finalize); ok {
+			return x.Finalize
+		}
+	}
+	return false
+}
+
 type isChangeClusterRequest_Change interface {
 	isChangeClusterRequest_Change()
 }
@@ -1432,6 +1496,11 @@ type ChangeClusterRequest_Pause struct {
 	Pause bool `protobuf:"varint,5,opt,name=pause,proto3,oneof"`
 }
 
+type ChangeClusterRequest_Finalize struct {
+	// Raises the feature level to the highest one that all members support. Older versions cannot run afterwards. Must be true.
+	Finalize bool `protobuf:"varint,6,opt,name=finalize,proto3,oneof"`
+}
+
 func (*ChangeClusterRequest_Drain) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Activate) isChangeClusterRequest_Change() {}
@@ -1441,6 +1510,8 @@ func (*ChangeClusterRequest_Remove) isChangeClusterRequest_Change() {}
 func (*ChangeClusterRequest_Move) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Pause) isChangeClusterRequest_Change() {}
+
+func (*ChangeClusterRequest_Finalize) isChangeClusterRequest_Change() {}
 
 type MoveReplica struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5236,18 +5307,26 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x11started_at_millis\x18\x06 \x01(\x03R\x0fstartedAtMillis\x12.\n" +
 	"\x13behind_since_millis\x18\a \x01(\x03R\x11behindSinceMillis\x12\x18\n" +
 	"\astalled\x18\b \x01(\bR\astalled\"\x18\n" +
-	"\x16DescribeClusterRequest\"\xed\x01\n" +
+	"\x16DescribeClusterRequest\"\xf3\x02\n" +
 	"\x12ClusterDescription\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x03R\aversion\x12\x1a\n" +
 	"\breplicas\x18\x02 \x01(\x05R\breplicas\x12\x16\n" +
 	"\x06paused\x18\x03 \x01(\bR\x06paused\x125\n" +
 	"\amembers\x18\x04 \x03(\v2\x1b.broker.admin.ClusterMemberR\amembers\x124\n" +
 	"\x06shards\x18\x05 \x03(\v2\x1c.broker.admin.ShardPlacementR\x06shards\x12\x1c\n" +
-	"\tmisplaced\x18\x06 \x03(\x05R\tmisplaced\"\xc2\x01\n" +
+	"\tmisplaced\x18\x06 \x03(\x05R\tmisplaced\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\a \x01(\tR\tclusterId\x12\x14\n" +
+	"\x05level\x18\b \x01(\x05R\x05level\x12!\n" +
+	"\ftarget_level\x18\t \x01(\x05R\vtargetLevel\x12,\n" +
+	"\x12finalize_at_millis\x18\n" +
+	" \x01(\x03R\x10finalizeAtMillis\"\x85\x02\n" +
 	"\rClusterMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\fgrpc_address\x18\x02 \x01(\tR\vgrpcAddress\x127\n" +
-	"\x05state\x18\x03 \x01(\x0e2!.broker.admin.ClusterMember.StateR\x05state\"E\n" +
+	"\x05state\x18\x03 \x01(\x0e2!.broker.admin.ClusterMember.StateR\x05state\x12\x18\n" +
+	"\aversion\x18\x04 \x01(\tR\aversion\x12'\n" +
+	"\x0fsupported_level\x18\x05 \x01(\x05R\x0esupportedLevel\"E\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
@@ -5256,13 +5335,14 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\aLEAVING\x10\x03\"B\n" +
 	"\x0eShardPlacement\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12\x1a\n" +
-	"\breplicas\x18\x02 \x03(\tR\breplicas\"\xb9\x01\n" +
+	"\breplicas\x18\x02 \x03(\tR\breplicas\"\xd7\x01\n" +
 	"\x14ChangeClusterRequest\x12\x16\n" +
 	"\x05drain\x18\x01 \x01(\tH\x00R\x05drain\x12\x1c\n" +
 	"\bactivate\x18\x02 \x01(\tH\x00R\bactivate\x12\x18\n" +
 	"\x06remove\x18\x03 \x01(\tH\x00R\x06remove\x12/\n" +
 	"\x04move\x18\x04 \x01(\v2\x19.broker.admin.MoveReplicaH\x00R\x04move\x12\x16\n" +
-	"\x05pause\x18\x05 \x01(\bH\x00R\x05pauseB\b\n" +
+	"\x05pause\x18\x05 \x01(\bH\x00R\x05pause\x12\x1c\n" +
+	"\bfinalize\x18\x06 \x01(\bH\x00R\bfinalizeB\b\n" +
 	"\x06change\"k\n" +
 	"\vMoveReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12$\n" +
@@ -5800,6 +5880,7 @@ func file_raftbroker_admin_proto_init() {
 		(*ChangeClusterRequest_Remove)(nil),
 		(*ChangeClusterRequest_Move)(nil),
 		(*ChangeClusterRequest_Pause)(nil),
+		(*ChangeClusterRequest_Finalize)(nil),
 	}
 	file_raftbroker_admin_proto_msgTypes[18].OneofWrappers = []any{}
 	file_raftbroker_admin_proto_msgTypes[29].OneofWrappers = []any{}

@@ -67,7 +67,7 @@ type AdminClient interface {
 	// Describes the cluster map, as this node knows it, and the shards whose replicas will move.
 	DescribeCluster(ctx context.Context, in *DescribeClusterRequest, opts ...grpc.CallOption) (*ClusterDescription, error)
 	// Changes the cluster map. Any node accepts the call, and answers as soon as the map is changed. The replicas then move;
-	// DescribeCluster shows the progress. Errors: NOT_FOUND (MEMBER_UNKNOWN), FAILED_PRECONDITION (MOVE_REFUSED).
+	// DescribeCluster shows the progress. Errors: NOT_FOUND (MEMBER_UNKNOWN), FAILED_PRECONDITION (MOVE_REFUSED, LEVEL_UNSUPPORTED).
 	ChangeCluster(ctx context.Context, in *ChangeClusterRequest, opts ...grpc.CallOption) (*ClusterDescription, error)
 	// Creates a subject with its own settings, before the first publish. Fails with ALREADY_EXISTS (SUBJECT_EXISTS) if it exists.
 	// This call is optional: the first publish on a new subject creates it with the default settings.
@@ -457,7 +457,7 @@ type AdminServer interface {
 	// Describes the cluster map, as this node knows it, and the shards whose replicas will move.
 	DescribeCluster(context.Context, *DescribeClusterRequest) (*ClusterDescription, error)
 	// Changes the cluster map. Any node accepts the call, and answers as soon as the map is changed. The replicas then move;
-	// DescribeCluster shows the progress. Errors: NOT_FOUND (MEMBER_UNKNOWN), FAILED_PRECONDITION (MOVE_REFUSED).
+	// DescribeCluster shows the progress. Errors: NOT_FOUND (MEMBER_UNKNOWN), FAILED_PRECONDITION (MOVE_REFUSED, LEVEL_UNSUPPORTED).
 	ChangeCluster(context.Context, *ChangeClusterRequest) (*ClusterDescription, error)
 	// Creates a subject with its own settings, before the first publish. Fails with ALREADY_EXISTS (SUBJECT_EXISTS) if it exists.
 	// This call is optional: the first publish on a new subject creates it with the default settings.

@@ -5,7 +5,9 @@ import io.grpc.Status;
 import io.grpc.Status.Code;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -40,7 +42,8 @@ public final class MapWatcher implements AutoCloseable {
   private volatile boolean closed;
 
   // Only touched on the thread.
-  private String lastRefusal = "";
+  private String lastProblem = "";
+  private final Map<String, String> lastRefusalByPeer = new HashMap<>();
 
   /**
    * Creates the watcher.
@@ -86,8 +89,8 @@ public final class MapWatcher implements AutoCloseable {
     } catch (RuntimeException e) {
       // A later map may be readable again. Without this thread, the node would not get it.
       String why = e.toString();
-      if (!why.equals(lastRefusal)) {
-        lastRefusal = why;
+      if (!why.equals(lastProblem)) {
+        lastProblem = why;
         log.atError().setCause(e).log("the cluster map cannot be read; trying again");
       }
     }
@@ -153,8 +156,7 @@ public final class MapWatcher implements AutoCloseable {
     String why = String.valueOf(status.getDescription());
     boolean refused =
         status.getCode() == Code.PERMISSION_DENIED || status.getCode() == Code.FAILED_PRECONDITION;
-    if (refused && !why.equals(lastRefusal)) {
-      lastRefusal = why;
+    if (refused && !why.equals(lastRefusalByPeer.put(peer, why))) {
       log.atWarn().addKeyValue("peer", peer).addKeyValue("why", why).log("refused by a member");
     }
   }

@@ -49,7 +49,7 @@ class ForeignNodeTest {
         "n3 has the data of cluster %s, but n[12] of cluster %s".formatted(oldId, newId);
     await().atMost(BOUND).untilAsserted(() -> assertThat(survivor.log()).containsPattern(refusal));
     assertThat(cluster.client(1).publish("orders", "new")).isEqualTo(1);
-    assertThat(survivor.httpStatus("/readyz")).isEqualTo(503);
+    await().atMost(BOUND).until(() -> survivor.httpStatus("/readyz") == 503);
     cluster.replaceDisk(3);
     assertThat(cluster.describeCluster(3).getClusterId()).isEqualTo(newId);
   }

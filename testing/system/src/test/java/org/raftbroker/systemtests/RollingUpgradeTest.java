@@ -19,6 +19,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
@@ -61,11 +62,15 @@ class RollingUpgradeTest {
 
   private LocalCluster cluster;
 
+  @BeforeEach
+  void startCluster() {
+    cluster = own.start(new ClusterSpec(3, 1, SMALL_LOG), directory);
+  }
+
   @Test
   void clientsNoticeNothingAndTheWayBackEndsWithFinalizing(TestReporter reporter) throws Exception {
     Path old = ServerProgram.launcher();
     Path next = NextVersion.build(directory.resolve("next"));
-    cluster = own.start(new ClusterSpec(3, 1, SMALL_LOG), directory);
     List<String> nodes = Stream.of(1, 2, 3).map(this::address).toList();
     try (BrokerClient client =
             BrokerClient.builder(nodes.toArray(String[]::new)).timeout(BOUND).build();
@@ -74,7 +79,8 @@ class RollingUpgradeTest {
             Load.start(
                 LoadPlan.mixed("upgrade").withMessagesPerSecond(10), cluster.clients(), 36)) {
       replaceAfterTheLogIsGone(1, next, client);
-      assertThat(brokerctl("cluster finalize --yes || true")).contains("not supported by n2, n3");
+      assertThatThrownBy(() -> brokerctl("cluster finalize --yes"))
+          .hasMessageContaining("not supported by n2, n3");
       replace(next, 2, 3);
       await().atMost(BOUND).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
       assertThat(brokerctl("cluster"))
