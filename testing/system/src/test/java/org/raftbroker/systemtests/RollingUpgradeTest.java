@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -43,12 +45,10 @@ import org.raftbroker.systemtests.workers.WorkerProcess;
 @Tag("slow")
 class RollingUpgradeTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
+  private static final ByteString FILLER = ByteString.copyFrom(new byte[512 << 10]);
   private static final String GROUP = "billing";
   private static final String TOO_OLD =
       "has feature level 2, but this version of RaftBroker supports only up to level 1";
-
-  /** After so many snapshots, the leader has deleted the log that a stopped node needs. */
-  private static final int SNAPSHOTS_BEHIND = 5;
 
   private static final String SMALL_LOG =
       """
@@ -118,15 +118,17 @@ class RollingUpgradeTest {
   /** Replaces a node's version so late that a node of the other version must send a snapshot. */
   private void replaceAfterTheLogIsGone(int n, Path version, BrokerClient client) {
     stop(cluster.node(n));
-    BrokerProcess leader = cluster.node(cluster.leaderOf(0));
-    int taken = count(leader, "snapshot taken");
+    int leader = cluster.leaderOf(0);
+    client.publish("filler", FILLER).join();
+    long missed = cluster.replica(leader, 0).orElseThrow().getCommitIndex();
     int restored = count(cluster.node(n), "store restored from snapshot");
     await()
         .atMost(BOUND)
+        .ignoreException(UncheckedIOException.class) // a file was deleted while it was listed
         .until(
             () -> {
-              client.publish("filler", ByteString.copyFrom(new byte[512 << 10])).join();
-              return count(leader, "snapshot taken") > taken + SNAPSHOTS_BEHIND;
+              client.publish("filler", FILLER).join();
+              return firstLogIndex(cluster.node(leader)) > missed;
             });
     start(n, version);
     assertThat(count(cluster.node(n), "store restored from snapshot")).isGreaterThan(restored);
@@ -156,6 +158,17 @@ class RollingUpgradeTest {
     cluster.node(n).install(version);
     cluster.restart(n);
     cluster.awaitWhole();
+  }
+
+  private static long firstLogIndex(BrokerProcess node) throws IOException {
+    try (Stream<Path> files = Files.walk(node.place().dataDirectory().resolve("raft"), 3)) {
+      return files
+          .map(file -> file.getFileName().toString())
+          .filter(name -> name.startsWith("log_"))
+          .mapToLong(name -> Long.parseLong(name.replaceAll("log_\\D*(\\d+).*", "$1")))
+          .min()
+          .orElse(0);
+    }
   }
 
   private static int count(BrokerProcess node, String line) {
