@@ -22,7 +22,7 @@ import org.raftbroker.server.cluster.MapEditor;
 class CurrentPolicyTest {
   private static final Permission KNOWN =
       Permission.newBuilder()
-          .setPrincipal("key:a")
+          .setPrincipal("cert:a")
           .setSubjects(">")
           .addActions(Action.MONITOR)
           .build();
