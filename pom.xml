@@ -23,6 +23,7 @@
     <module>testing/servers</module>
     <module>broker-model</module>
     <module>broker-storage</module>
+    <module>broker-storage/backup</module>
     <module>broker-raft</module>
     <module>broker-engine</module>
     <module>testing/simulation</module>
@@ -51,6 +52,7 @@
     <assertj.version>3.27.7</assertj.version>
     <archunit.version>1.5.0</archunit.version>
     <awaitility.version>4.3.0</awaitility.version>
+    <aws-sdk.version>2.61.4</aws-sdk.version>
     <cassandra-driver.version>4.19.4</cassandra-driver.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <docker-java.version>3.7.1</docker-java.version>
@@ -376,6 +378,11 @@
       <dependency>
         <groupId>org.raftbroker</groupId>
         <artifactId>broker-storage</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.raftbroker</groupId>
+        <artifactId>broker-backup</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

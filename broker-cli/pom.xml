@@ -82,6 +82,10 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>broker-backup</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>broker-client</artifactId>
     </dependency>
     <dependency>
@@ -91,6 +95,10 @@
     <dependency>
       <groupId>org.raftbroker</groupId>
       <artifactId>raftbroker-proto</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
+      <artifactId>raftbroker-proto-internal</artifactId>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>

@@ -148,6 +148,10 @@
     </dependency>
     <dependency>
       <groupId>org.raftbroker</groupId>
+      <artifactId>broker-backup</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.raftbroker</groupId>
       <artifactId>broker-engine</artifactId>
     </dependency>
     <dependency>

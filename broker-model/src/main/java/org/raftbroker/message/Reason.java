@@ -60,7 +60,10 @@ public enum Reason {
   LEASE_LOST,
   DEAD_LETTER_NOT_FOUND,
   RETENTION_INVALID,
-  RETENTION_NOT_FOUND;
+  RETENTION_NOT_FOUND,
+  BACKUP_REFUSED,
+  CHECKPOINT_NOT_FOUND,
+  LOG_DROPPED;
 
   /**
    * Returns whether a shard or one of its replicas did not serve the request, so that another

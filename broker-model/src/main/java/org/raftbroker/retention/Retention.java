@@ -20,11 +20,15 @@ import org.raftbroker.proto.log.LogRetention;
  * @param changedAtMillis the log time at which this shard got this version
  * @param floors by pattern, the highest id of the subjects that this shard has forgotten. They
  *     outlive their policies, because ids must never repeat
+ * @param restoreFloor every new id of every subject is above it; 0 unless the shard was restored,
+ *     {@link #UNDECIDED} between a restore and the next entry
  */
 public record Retention(
-    long version, List<RetentionPolicy> policies, long changedAtMillis, Map<String, Long> floors) {
+    long version, List<RetentionPolicy> policies, long changedAtMillis, Map<String, Long> floors, long restoreFloor) {
 
-  public static final Retention NONE = new Retention(0, List.of(), 0, Map.of());
+  public static final Retention NONE = new Retention(0, List.of(), 0, Map.of(), 0);
+
+  public static final long UNDECIDED = -1;
 
   /** Each publish is compared with all policies. */
   public static final int MAX_POLICIES = 256;
@@ -50,9 +54,9 @@ public record Retention(
     return policy == null ? own : own.orElse(policy.limits());
   }
 
-  /** Returns an id that is at least as high as any that a subject had before it was forgotten. */
+  /** Returns an id that is at least as high as any that a subject had before it was forgotten, or lost by a restore. */
   public long floor(Subject subject) {
-    long floor = 0;
+    long floor = Math.max(0, restoreFloor);
     for (Map.Entry<String, Long> each : floors.entrySet()) {
       if (SubjectPattern.accepted(each.getKey()).matches(subject)) {
         floor = Math.max(floor, each.getValue());
@@ -73,7 +77,7 @@ public record Retention(
     } else {
       changed.add(index, policy);
     }
-    return new Retention(version + 1, changed, changedAtMillis, floors);
+    return new Retention(version + 1, changed, changedAtMillis, floors, restoreFloor);
   }
 
   /** Returns the next version, without the policy of a pattern. */
@@ -82,7 +86,12 @@ public record Retention(
         version + 1,
         policies.stream().filter(policy -> !policy.subjects().equals(subjects)).toList(),
         changedAtMillis,
-        floors);
+        floors,
+        restoreFloor);
+  }
+
+  public Retention withRestoreFloor(long id) {
+    return new Retention(version, policies, changedAtMillis, floors, id);
   }
 
   /** Returns this version after a subject of a pattern was forgotten with this highest id. */
@@ -99,7 +108,8 @@ public record Retention(
         // Patterns can come and go for ever. One floor for all is higher than needed, but safe.
         raised.size() <= 2 * MAX_POLICIES
             ? raised
-            : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())));
+            : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())),
+ restoreFloor);
   }
 
   public LogRetention toProto() {
@@ -107,7 +117,7 @@ public record Retention(
         .setVersion(version)
         .addAllPolicies(policies.stream().map(RetentionPolicy::toProto).toList())
         .setChangedAtMillis(changedAtMillis)
-        .putAllFloors(floors)
+        .putAllFloors(floors).setRestoreFloor(restoreFloor)
         .build();
   }
 
@@ -116,6 +126,6 @@ public record Retention(
         proto.getVersion(),
         proto.getPoliciesList().stream().map(RetentionPolicy::of).toList(),
         proto.getChangedAtMillis(),
-        proto.getFloorsMap());
+        proto.getFloorsMap(), proto.getRestoreFloor());
   }
 }

@@ -1,5 +1,7 @@
 package org.raftbroker.storage;
 
+import org.raftbroker.group.Cursor;
+
 /**
  * What a shard remembers of one subject.
  *
@@ -9,6 +11,9 @@ package org.raftbroker.storage;
  */
 public record SubjectState(
     long number, long createdAtMillis, Head head, Stored stored, Archived archived, Kept kept) {
+
+  /** A restore skips the microseconds since the last one, or since 1970: more ids than this. */
+  private static final long RESTORE_GAP = 1_000_000_000;
 
   /**
    * The end of the subject's ids.
@@ -108,6 +113,25 @@ public record SubjectState(
 
   public long archivedId() {
     return archived.id;
+  }
+
+  /** Returns whether its kept ids reach across those that a restore has skipped. */
+  public boolean spansRestore() {
+    return head.id - kept.firstId >= RESTORE_GAP;
+  }
+
+  /**
+   * Returns how many ids a cursor has left to settle. Reserved ids count, because finding them
+   * takes reads. Those that a restore has skipped are too many for that, so until the cursor has
+   * passed them, the result is an estimate, and at least 1.
+   */
+  public long backlog(Cursor cursor) {
+    long ids = cursor.backlog(kept.firstId, head.messageId);
+    if (ids < RESTORE_GAP) {
+      return ids;
+    }
+    long reserved = Math.max(0, head.messageId - kept.firstId + 1 - kept.messages);
+    return Math.max(1, cursor.unsettled(kept.firstId, head.messageId) - reserved);
   }
 
   /** Returns whether it has given out no id yet, although it may begin above a floor. */

@@ -81,7 +81,7 @@ public final class Policy {
       for (Grant grant : grantsByName.getOrDefault(name, List.of())) {
         boolean fits =
             grant.action == action
-                || (action == Action.MONITOR && grant.action == Action.ADMINISTER);
+                || (action == Action.MONITOR && (grant.action == Action.ADMINISTER || grant.action == Action.BACKUP));
         if (fits && grant.subjects.covers(subjects)) {
           return true;
         }

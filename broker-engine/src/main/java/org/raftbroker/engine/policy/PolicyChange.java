@@ -132,8 +132,8 @@ public final class PolicyChange {
         "give at least one action, and only those of admin.proto");
     require(
         SubjectPattern.of(permission.getSubjects()).covers(SubjectPattern.ALL)
-            || !actions.contains(Action.MONITOR),
-        "monitor concerns the whole cluster; grant it on \">\"");
+            || !(actions.contains(Action.MONITOR) || actions.contains(Action.BACKUP)),
+        "monitor and backup concern the whole cluster; grant them on \">\"");
   }
 
   /** Removes the permission with the same principal and subjects, and returns its actions. */

@@ -27,6 +27,7 @@ import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.raft.command.Command.SkipIds;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
@@ -76,6 +77,8 @@ public final class Applier {
    */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
+  private static final long MICROS_PER_MILLI = 1_000;
+
   /** The outcome of a command that changed nothing. */
   private static final Outcome NOT_DONE = answer(0);
 
@@ -117,6 +120,9 @@ public final class Applier {
     this.backlog = new Backlog(view, entry.logIndex());
     this.limits = new SubjectLimits(view, this::newRuns);
     this.retention = view.retention();
+    if (retention.restoreFloor() == Retention.UNDECIDED) {
+      retention = retention.withRestoreFloor(Math.multiplyExact(nowMillis, MICROS_PER_MILLI));
+    }
     this.groupEdits = new GroupEdits(view);
     this.work = new PendingWork(view, groupEdits, nowMillis);
     this.groups = new GroupRules(groupEdits, work, new SubjectsOfGroups(), nowMillis);
@@ -239,6 +245,10 @@ public final class Applier {
     if (command instanceof Expire expire) {
       return expire(expire);
     }
+    if (command instanceof SkipIds) {
+      retention = retention.withRestoreFloor(Retention.UNDECIDED);
+      return Outcome.NO_IDS;
+    }
     if (command instanceof CreateSubject create) {
       return create(create);
     }
@@ -283,7 +293,7 @@ public final class Applier {
     if (replace.version() <= retention.version()) {
       return NOT_DONE;
     }
-    retention = new Retention(replace.version(), replace.policies(), nowMillis, retention.floors());
+    retention = new Retention(replace.version(), replace.policies(), nowMillis, retention.floors(), retention.restoreFloor());
     return answer(1);
   }
 
@@ -333,7 +343,7 @@ public final class Applier {
         return Outcome.unexpected(head);
       }
     }
-    SubjectState state = subject(subject).createdAt(nowMillis);
+    SubjectState state = beforeNextId(subject);
     SubjectSettings settings = retention.limits(subject, settings(subject));
     long id = Math.incrementExact(state.lastId());
     int checksum = MessageFrame.checksum(state.head().checksum(), id, message.body());
@@ -372,16 +382,27 @@ public final class Applier {
 
   /** Returns the last reserved id. */
   private long reserve(Subject subject, int count) {
+    SubjectState state = beforeNextId(subject);
+    return reserveUpTo(subject, state, Math.addExact(state.lastId(), count)).lastId();
+  }
+
+  /** Returns the state whose head the next id follows: after a restore, above the skipped ids. */
+  private SubjectState beforeNextId(Subject subject) {
     SubjectState state = subject(subject).createdAt(nowMillis);
+    long floor = retention.restoreFloor();
+    return state.lastId() < floor ? reserveUpTo(subject, state, floor) : state;
+  }
+
+  private SubjectState reserveUpTo(Subject subject, SubjectState state, long to) {
     // A run that touches the previous one is merged with it, so that a subject that only reserves
     // ids stays one row.
     long reservedFrom = state.head().reservedFrom();
     long from = reservedFrom == 0 ? state.lastId() + 1 : reservedFrom;
-    long to = Math.addExact(state.lastId(), count);
+    SubjectState after = state.withReserved(from, to, nowMillis);
     add(new ReservedRange(subject, from, to));
-    subjects.put(subject, state.withReserved(from, to, nowMillis));
+    subjects.put(subject, after);
     backlog.addReserved(subject, state, to);
-    return to;
+    return after;
   }
 
   private Outcome expire(Expire expire) {

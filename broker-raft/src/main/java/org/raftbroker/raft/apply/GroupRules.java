@@ -103,7 +103,7 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
       return schedule(group, step, cursor, state);
     }
     boolean isIndexed = cursor.isStarted() || edits.pending(group, subject) != null;
-    long backlog = isIndexed ? PendingWork.backlog(cursor, state) : 0;
+    long backlog = isIndexed ? state.backlog(cursor) : 0;
     boolean wasStopped = cursor.isStopped();
     Cursor.Open open = cursor.unsettled(step.id());
     if (!isIndexed && step.kind() == Step.Kind.RESEND) {
@@ -115,8 +115,7 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
     }
     edits.put(group, subject, cursor);
     long left =
-        PendingWork.backlog(
-            cursor, step.kind() == Step.Kind.RESEND ? subjects.state(subject) : state);
+(step.kind() == Step.Kind.RESEND ? subjects.state(subject) : state).backlog(cursor);
     GroupEdits.Counts counts = edits.counts(group);
     counts.backlog += left - backlog;
     counts.stoppedSubjects += (cursor.isStopped() ? 1 : 0) - (wasStopped ? 1 : 0);

@@ -39,10 +39,6 @@ final class PendingWork {
     this.nowMillis = nowMillis;
   }
 
-  static long backlog(Cursor cursor, SubjectState state) {
-    return cursor.backlog(state.firstId(), state.head().messageId());
-  }
-
   /** Records a new message, which groups must look at no later than {@code dueMillis}. */
   void published(Subject subject, SubjectState before, SubjectState after, long dueMillis) {
     for (Group group : edits.groupsOf(subject)) {
@@ -51,11 +47,11 @@ final class PendingWork {
         enter(group, subject, before, after, dueMillis);
         continue;
       }
-      if (after.lastId() == before.head().messageId() + 1) {
+      if (after.lastId() == before.head().messageId() + 1 && !after.spansRestore()) {
         edits.counts(group).backlog++;
       } else {
         Cursor cursor = edits.cursor(group, subject);
-        edits.counts(group).backlog += backlog(cursor, after) - backlog(cursor, before);
+        edits.counts(group).backlog += after.backlog(cursor) - before.backlog(cursor);
       }
       if (!group.isOrdered() && dueMillis < pending.dueMillis()) {
         edits.schedule(group, subject, dueMillis);
@@ -73,15 +69,16 @@ final class PendingWork {
       Group group, Subject subject, SubjectState before, SubjectState after, long lastDueMillis) {
     Cursor cursor = edits.cursor(group, subject);
     boolean hasStarted = start(group, subject, cursor, before);
-    long backlog = backlog(cursor, after);
+    long backlog = after.backlog(cursor);
     if (backlog == 0) {
       return;
     }
     if (hasStarted) {
       edits.put(group, subject, cursor);
     }
+    boolean isOnlyLast = cursor.backlog(after.firstId(), after.head().messageId()) == 1;
     long dueMillis =
-        backlog == 1 ? lastDueMillis : Math.max(after.createdAtMillis(), group.startMillis());
+        isOnlyLast ? lastDueMillis : Math.max(after.createdAtMillis(), group.startMillis());
     edits.schedule(group, subject, cursor.isStopped() ? Pending.NEVER : dueMillis);
     edits.counts(group).backlog += backlog;
     wake(group, subject);
@@ -117,8 +114,8 @@ final class PendingWork {
         continue;
       }
       Cursor cursor = edits.cursor(group, subject);
-      long left = backlog(cursor, after);
-      long gone = backlog(cursor, before) - left;
+      long left = after.backlog(cursor);
+      long gone = before.backlog(cursor) - left;
       if (gone == 0) {
         continue;
       }

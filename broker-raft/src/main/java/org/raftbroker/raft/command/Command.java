@@ -193,6 +193,13 @@ public sealed interface Command {
   record Expire(int maxRows) implements Command {}
 
   /**
+   * Skips every id that a restored shard may have given out after its backup: from the next entry
+   * on, ids are above that entry's time in microseconds. A fixed distance would repeat ids if the
+   * same backup is restored twice.
+   */
+  record SkipIds() implements Command {}
+
+  /**
    * Adopts subjects from the archive before it is opened; those that are known already are adopted
    * again. Has an effect only in a log that has given out no id.
    *

@@ -40,6 +40,8 @@ import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.raft.command.Command.SkipIds;
+import org.raftbroker.proto.log.LogSkipIds;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
@@ -141,6 +143,8 @@ public final class CommandCodec {
       proto.getReserveIdsBuilder().setSubject(reserve.subject().name()).setCount(reserve.count());
     } else if (command instanceof Expire expire) {
       proto.getExpireBuilder().setMaxRows(expire.maxRows());
+    } else if (command instanceof SkipIds) {
+      proto.setSkipIds(LogSkipIds.getDefaultInstance());
     } else if (command instanceof AdoptSubjects adopt) {
       proto.setAdoptSubjects(toProto(adopt));
     } else if (command instanceof OpenArchive open) {
@@ -210,6 +214,10 @@ public final class CommandCodec {
         yield new ReserveIds(subject(reserve.getSubject(), subjects), reserve.getCount());
       }
       case EXPIRE -> new Expire(known(proto.getExpire()).getMaxRows());
+      case SKIP_IDS -> {
+        var unused = known(proto.getSkipIds());
+        yield new SkipIds();
+      }
       case ADOPT_SUBJECTS -> adoptSubjects(known(proto.getAdoptSubjects()), subjects);
       case OPEN_ARCHIVE -> new OpenArchive(known(proto.getOpenArchive()).getIncarnation());
       case MARK_ARCHIVED -> new MarkArchived(known(proto.getMarkArchived()).getUpToIndex());

@@ -139,6 +139,8 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           NOT_IN_POLICY,
           GROUP_NOT_FOUND,
           RETENTION_NOT_FOUND,
+          CHECKPOINT_NOT_FOUND,
+          LOG_DROPPED,
           DEAD_LETTER_NOT_FOUND ->
           Code.NOT_FOUND;
       case IDEMPOTENCY_KEY_REUSED, SUBJECT_EXISTS, GROUP_EXISTS -> Code.ALREADY_EXISTS;
@@ -158,7 +160,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           ARCHIVE_NOT_OPEN,
           ARCHIVE_UNAVAILABLE ->
           Code.UNAVAILABLE;
-      case TRANSFER_FAILED, MOVE_REFUSED, UNEXPECTED_LAST_ID, LEASE_LOST, SETTLED_OUT_OF_ORDER ->
+      case TRANSFER_FAILED, BACKUP_REFUSED, MOVE_REFUSED, UNEXPECTED_LAST_ID, LEASE_LOST, SETTLED_OUT_OF_ORDER ->
           Code.FAILED_PRECONDITION;
       case WORKER_REPLACED -> Code.ABORTED;
     };

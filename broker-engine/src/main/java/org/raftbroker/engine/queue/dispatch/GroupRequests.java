@@ -176,7 +176,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     for (Group group : reader().groupsOf(subject)) {
       Cursor cursor = reader().cursor(group, subject);
       boolean hasWork = group.progress().isSearching() || reader().pending(group, subject) != null;
-      long backlog = hasWork ? cursor.backlog(state.firstId(), state.head().messageId()) : 0;
+      long backlog = hasWork ? state.backlog(cursor) : 0;
       long firstId =
           cursor.isRemoved(cursor.firstId(), state.firstId()) ? state.firstId() : cursor.firstId();
       positions.add(

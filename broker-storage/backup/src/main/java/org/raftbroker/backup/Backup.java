@@ -1,0 +1,60 @@
+package org.raftbroker.backup;
+
+import java.time.Instant;
+import java.util.List;
+import org.raftbroker.proto.backup.Manifest;
+import org.raftbroker.proto.backup.StoredFile;
+
+/**
+ * A checkpoint of each shard, and the log after the checkpoints. It restores the cluster to any
+ * moment from {@code time} to {@link #until}.
+ *
+ * @param time when the last checkpoint was taken; identifies the backup
+ * @param log the segments that exist, oldest first
+ */
+public record Backup(Instant time, Manifest manifest, List<Segment> log) {
+  public Backup {
+    log = List.copyOf(log);
+  }
+
+  /**
+   * A part of the log.
+   *
+   * @param number 0, 1, 2, … within a backup
+   * @param until this and the earlier segments have everything that was acknowledged until then
+   */
+  public record Segment(long number, Instant until) {}
+
+  /** Returns the latest moment that it restores. */
+  public Instant until() {
+    Instant last = log.isEmpty() ? time : log.get(log.size() - 1).until;
+    return last.isAfter(time) ? last : time;
+  }
+
+  public List<StoredFile> files() {
+    return manifest.getShardsList().stream().flatMap(shard -> shard.getFilesList().stream()).toList();
+  }
+
+  /** Returns the size of its checkpoints, including the files that it shares with other backups. */
+  public long bytes() {
+    return files().stream().mapToLong(StoredFile::getBytes).sum();
+  }
+
+  /**
+   * Returns the segments that a restore to a moment must apply.
+   *
+   * @throws BackupException.Damaged if one of them is missing
+   */
+  public List<Segment> logUntil(Instant moment) throws BackupException {
+    int whole = 0;
+    while (whole < log.size() && log.get(whole).number == whole) {
+      if (!log.get(whole++).until.isBefore(moment)) {
+        return log.subList(0, whole);
+      }
+    }
+    Instant usable = whole == 0 ? Instant.MIN : log.get(whole - 1).until;
+    throw new BackupException.Damaged(
+        "segment %s of the log of backup %s is missing; it restores %s"
+            .formatted(whole, time, usable.isBefore(time) ? "nothing" : "only until " + usable));
+  }
+}

@@ -1,0 +1,278 @@
+package org.raftbroker.backup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.Locale;
+import java.util.HashSet;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.backup.Backup.Segment;
+import org.raftbroker.proto.backup.LogSegment;
+import org.raftbroker.proto.backup.Manifest;
+import org.raftbroker.proto.backup.StoredFile;
+
+/**
+ * The backups of one cluster. Objects never change, and a backup exists once its manifest does, so
+ * an interrupted backup harms no other. Each object ends with the SHA-256 of its name and content.
+ * Any thread; every method blocks.
+ *
+ * <pre>
+ * backups/TIME            the manifest of a backup
+ * unfinished/TIME         that of a backup which is being written or deleted; protects its files
+ * files/TAG.N             part N of a file of a checkpoint; backups share them
+ * logs/TIME/NUMBER-UNTIL  a segment of a backup's log
+ * </pre>
+ */
+public final class Repository implements AutoCloseable {
+  /** An object must fit into memory; larger parts would save few requests. */
+  private static final int PART_BYTES = 8 << 20;
+
+  private static final int HASH_BYTES = 32;
+
+  private static final String BACKUPS = "backups/";
+  private static final String UNFINISHED = "unfinished/";
+  private static final String FILES = "files/";
+
+  /** Sorts like the time, and has no colon, which some file systems refuse. */
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSSX").withZone(ZoneOffset.UTC);
+
+  private static final String TIME_SHAPE = "[0-9]{8}T[0-9]{6}\\.[0-9]{3}Z";
+
+  private final ObjectStore store;
+  private final String location;
+
+  /** A range of a file's bytes that is one object. */
+  public record Part(String name, long offset, int bytes) {
+    public static List<Part> of(StoredFile file) {
+      List<Part> parts = new ArrayList<>();
+      for (long offset = 0; offset < file.getBytes(); offset += PART_BYTES) {
+        int bytes = (int) Math.min(PART_BYTES, file.getBytes() - offset);
+        parts.add(new Part(file.getTag() + "." + parts.size(), offset, bytes));
+      }
+      return parts;
+    }
+  }
+
+  Repository(ObjectStore store, String location) {
+    this.store = store;
+    this.location = location;
+  }
+
+  /** Opens a directory, or {@code s3://BUCKET/PREFIX}. The first backup creates a directory. */
+  public static Repository at(String location) throws IOException {
+    if (location.startsWith(S3Store.SCHEME)) {
+      return new Repository(new S3Store(location), location);
+    }
+    if (location.isEmpty() || location.matches("[A-Za-z0-9]+:/.*")) {
+      throw new BackupException(
+          "\"" + location + "\" is no place for backups; name a directory, or s3://BUCKET/PREFIX");
+    }
+    return new Repository(new DirectoryStore(Path.of(location)), location);
+  }
+
+  /** Returns the times of the finished backups. */
+  public NavigableSet<Instant> times() throws IOException {
+    return timesIn(BACKUPS);
+  }
+
+  /** Returns the same as {@link #times}, but fails if there are none. */
+  public NavigableSet<Instant> requireTimes() throws IOException {
+    NavigableSet<Instant> times = times();
+    if (times.isEmpty()) {
+      throw new BackupException(
+          location + " has no finished backup; name the target of \"brokerctl backup create\"");
+    }
+    return times;
+  }
+
+  private NavigableSet<Instant> timesIn(String folder) throws IOException {
+    NavigableSet<Instant> times = new TreeSet<>();
+    for (String name : store.list(folder)) {
+      if (name.matches(TIME_SHAPE)) {
+        times.add(TIME.parse(name, Instant::from));
+      }
+    }
+    return times;
+  }
+
+  public Backup backup(Instant time) throws IOException {
+    Manifest manifest = Manifest.parseFrom(get(BACKUPS + TIME.format(time)));
+    if (!manifest.getUnknownFields().asMap().isEmpty()) {
+      throw new BackupException("a newer version wrote backup " + time + "; use that version");
+    }
+    List<Segment> log = new ArrayList<>();
+    for (String name : store.list(logOf(time))) {
+      if (name.matches("[0-9]{10}-" + TIME_SHAPE)) {
+        String[] parts = name.split("-", 2);
+        log.add(new Segment(Long.parseLong(parts[0]), TIME.parse(parts[1], Instant::from)));
+      }
+    }
+    return new Backup(time, manifest, log);
+  }
+
+  /**
+   * Returns how to restore the cluster as it was at a moment.
+   *
+   * @param moment null for the latest that the newest backup has
+   * @throws BackupException if no backup has the moment; it names the nearest ones that exist
+   */
+  public RestorePoint point(@Nullable Instant moment) throws IOException {
+    NavigableSet<Instant> times = requireTimes();
+    Instant time = moment == null ? times.last() : times.floor(moment);
+    if (time == null) {
+      throw new BackupException(
+          "no backup in %s has %s; the earliest is %s".formatted(location, moment, times.first()));
+    }
+    Instant until = backup(time).until();
+    if (moment != null && moment.isAfter(until)) {
+      Instant next = times.higher(time);
+      throw new BackupException(
+          "no backup in %s has %s; the nearest is %s%s"
+              .formatted(location, moment, until, next == null ? "" : " or " + next));
+    }
+    return new RestorePoint(time, moment == null ? until : moment);
+  }
+
+  /** Begins a backup, and returns the names of the parts that need not be put again. */
+  public Set<String> begin(Instant time, Manifest manifest) throws IOException {
+    put(UNFINISHED + TIME.format(time), manifest.toByteString());
+    return store.list(FILES);
+  }
+
+  /** Makes a backup visible, after its parts and the first segments of its log were put. */
+  public void finish(Instant time, Manifest manifest) throws IOException {
+    if (!store.list(FILES).containsAll(partNames(manifest))) {
+      throw new BackupException(
+          "files of backup %s were deleted while it was written; create it again".formatted(time));
+    }
+    put(BACKUPS + TIME.format(time), manifest.toByteString());
+    store.delete(UNFINISHED + TIME.format(time));
+  }
+
+  public void put(Part part, ByteString content) throws IOException {
+    put(FILES + part.name, content);
+  }
+
+  public ByteString get(Part part) throws IOException {
+    return get(FILES + part.name);
+  }
+
+  public void put(Instant backup, Segment segment, LogSegment entries) throws IOException {
+    put(nameOf(backup, segment), entries.toByteString());
+  }
+
+  public LogSegment get(Instant backup, Segment segment) throws IOException {
+    return LogSegment.parseFrom(get(nameOf(backup, segment)));
+  }
+
+  /**
+   * Deletes the backups that restore no moment from {@code earliest} on, except the newest, and the
+   * files that no other backup has.
+   *
+   * @return the times of the deleted backups
+   */
+  public List<Instant> prune(Instant earliest) throws IOException {
+    // In the order in which a backup is written, so that one in progress keeps its files.
+    Set<String> unused = store.list(FILES);
+    NavigableSet<Instant> unfinished = timesIn(UNFINISHED);
+    NavigableSet<Instant> kept = requireTimes();
+    Instant last = kept.floor(earliest);
+    boolean isLastNeeded =
+        last != null && (last.equals(kept.last()) || !backup(last).until().isBefore(earliest));
+    List<Instant> old = last == null ? List.of() : List.copyOf(kept.headSet(last, !isLastNeeded));
+    old.forEach(kept::remove);
+    for (Instant time : kept) {
+      unused.removeAll(partNames(backup(time).manifest()));
+    }
+    for (Instant time : unfinished.tailSet(kept.first(), false)) {
+      unused.removeAll(partNames(Manifest.parseFrom(get(UNFINISHED + TIME.format(time)))));
+    }
+    for (Instant time : old) {
+      put(UNFINISHED + TIME.format(time), ByteString.EMPTY); // the next call can continue
+      store.delete(BACKUPS + TIME.format(time));
+      unfinished.add(time);
+    }
+    for (Instant time : unfinished.headSet(kept.first(), false)) {
+      for (String segment : store.list(logOf(time))) {
+        store.delete(logOf(time) + segment);
+      }
+      store.delete(UNFINISHED + TIME.format(time));
+    }
+    for (String part : unused) {
+      if (part.matches("[0-9a-f]+\\.[0-9]+")) { // the directory may have files of others
+        store.delete(FILES + part);
+      }
+    }
+    return old;
+  }
+
+  private static Set<String> partNames(Manifest manifest) {
+    Set<String> names = new HashSet<>();
+    manifest.getShardsList().stream()
+        .flatMap(shard -> shard.getFilesList().stream())
+        .flatMap(file -> Part.of(file).stream())
+        .forEach(part -> names.add(part.name));
+    return names;
+  }
+
+  private static String logOf(Instant backup) {
+    return "logs/" + TIME.format(backup) + "/";
+  }
+
+  private static String nameOf(Instant backup, Segment segment) {
+    return String.format(
+        Locale.ROOT, "%s%010d-%s", logOf(backup), segment.number(), TIME.format(segment.until()));
+  }
+
+  private void put(String name, ByteString content) throws IOException {
+    store.put(name, content.concat(hash(name, content)).toByteArray());
+  }
+
+  private ByteString get(String name) throws IOException {
+    byte[] object = store.get(name);
+    if (object == null) {
+      throw new BackupException.Damaged(name + " is missing in " + location);
+    }
+    ByteString whole = UnsafeByteOperations.unsafeWrap(object);
+    ByteString content = whole.substring(0, Math.max(0, object.length - HASH_BYTES));
+    if (!whole.substring(content.size()).equals(hash(name, content))) {
+      throw new BackupException.Damaged(name + " in " + location + " is not what was written");
+    }
+    return content;
+  }
+
+  private static ByteString hash(String name, ByteString content) {
+    try {
+      MessageDigest sha256 = MessageDigest.getInstance("SHA-256");
+      sha256.update(name.getBytes(UTF_8));
+      content.asReadOnlyByteBufferList().forEach(sha256::update);
+      return ByteString.copyFrom(sha256.digest());
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every Java has SHA-256", e);
+    }
+  }
+
+  @Override
+  public String toString() {
+    return location;
+  }
+
+  @Override
+  public void close() {
+    store.close();
+  }
+}

@@ -1,0 +1,65 @@
+package org.raftbroker.backup;
+
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.raftbroker.backup.Backup.Segment;
+import org.raftbroker.backup.Repository.Part;
+import org.raftbroker.proto.backup.StoredFile;
+
+/** Reads backups completely, and reports what is missing or altered. One thread; blocks. */
+public final class Verifier {
+  private final Repository repository;
+
+  // Backups share most parts, and each is read once.
+  private final Map<Part, Optional<String>> damageByPart = new HashMap<>();
+
+  private interface Read {
+    Object run() throws IOException;
+  }
+
+  public Verifier(Repository repository) {
+    this.repository = repository;
+  }
+
+  /**
+   * Returns the damage of a backup, one line for each object; empty if it is whole.
+   *
+   * @throws IOException if the repository cannot be read
+   */
+  public List<String> damage(Instant time) throws IOException {
+    Backup backup;
+    try {
+      backup = repository.backup(time);
+    } catch (BackupException.Damaged e) {
+      return List.of(BackupException.text(e));
+    }
+    List<String> damage = new ArrayList<>();
+    for (StoredFile file : backup.files()) {
+      for (Part part : Part.of(file)) {
+        Optional<String> known = damageByPart.get(part);
+        Optional<String> found = known != null ? known : damage(() -> repository.get(part));
+        damageByPart.put(part, found);
+        found.ifPresent(damage::add);
+      }
+    }
+    damage(() -> backup.logUntil(backup.until())).ifPresent(damage::add);
+    for (Segment segment : backup.log()) {
+      damage(() -> repository.get(time, segment)).ifPresent(damage::add);
+    }
+    return damage;
+  }
+
+  private static Optional<String> damage(Read read) throws IOException {
+    try {
+      var unused = read.run();
+      return Optional.empty();
+    } catch (BackupException.Damaged e) {
+      return Optional.of(BackupException.text(e));
+    }
+  }
+}
