@@ -52,7 +52,7 @@
     <assertj.version>3.27.7</assertj.version>
     <archunit.version>1.5.0</archunit.version>
     <awaitility.version>4.3.0</awaitility.version>
-    <aws-sdk.version>2.61.4</aws-sdk.version>
+    <aws-sdk.version>2.59.7</aws-sdk.version>
     <cassandra-driver.version>4.19.4</cassandra-driver.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <docker-java.version>3.7.1</docker-java.version>

@@ -31,6 +31,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.ScopeType;
+import org.raftbroker.backup.BackupException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The command-line tool. It parses the arguments, runs a command and ends with its exit code. */
@@ -66,6 +67,7 @@ public final class Brokerctl {
           GroupsCommand.class,
           DeadLettersCommand.class,
           ClusterCommand.class,
+          BackupCommand.class,
           CertsCommand.class,
           KeysCommand.class,
           PermissionsCommand.class,
@@ -129,6 +131,7 @@ public final class Brokerctl {
   public static void main(String[] args) {
     // The libraries would log, with stack traces, the same failures that this tool reports.
     ROOT_LOGGER.setLevel(Level.OFF);
+    System.setProperty("slf4j.internal.verbosity", "ERROR"); // it has no provider, on purpose
     Terminal terminal = Terminal.ofProcess();
     CountDownLatch done = new CountDownLatch(1);
     Thread main = Thread.currentThread();
@@ -303,6 +306,10 @@ public final class Brokerctl {
     if (e instanceof Failure failure) {
       terminal.note(failure.line());
       return failure.exitCode();
+    }
+    if (e instanceof IOException io) {
+      terminal.note("error: " + (io instanceof BackupException ? "BACKUP " : "IO ") + BackupException.text(io));
+      return ExitCode.REFUSED;
     }
     if (e instanceof BenchException) {
       terminal.note("error: BENCH " + e.getMessage());

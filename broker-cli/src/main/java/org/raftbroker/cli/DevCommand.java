@@ -30,7 +30,7 @@ final class DevCommand {
   /** The launcher of brokerctl sets it to the launcher of the server. */
   private static final String LAUNCHER_PROPERTY = "raftbroker.server";
 
-  private static final String ALL_ACTIONS = "publish,subscribe,fetch,reserve,broadcast,administer";
+  private static final String ALL_ACTIONS = "publish,subscribe,fetch,reserve,broadcast,administer,backup";
 
   @ParentCommand Brokerctl parent;
 
@@ -60,14 +60,25 @@ final class DevCommand {
               description = "Create the cluster with these further sections of YAML.")
           @Nullable Path settings,
       @Option(names = "--recover-from-archive", description = "As for broker-server.")
-          boolean recover)
+          boolean recover,
+      @Option(
+              names = "--restore",
+              paramLabel = "TARGET",
+              description = "Create the cluster from the backups in this directory or bucket.")
+          @Nullable String backups,
+      @Option(
+              names = "--until",
+              paramLabel = "TIME",
+              description = "With --restore: the moment to restore, as " + StartAtConverter.TIMES + ". Default: the latest.")
+          @Nullable String until)
       throws InterruptedException {
     try {
       Path launcher = launcher();
       LocalCluster cluster = new LocalCluster(directory);
-      configure(cluster, secure, settings == null ? "" : read(settings));
+      DevRestore restore = DevRestore.of(cluster, backups, until);
+      configure(cluster, secure, restore.shards(), restore.section() + (settings == null ? "" : read(settings)));
       List<LocalNode> started =
-          cluster.start(launcher, recover ? List.of("--recover-from-archive") : List.of());
+          cluster.start(launcher, recover ? List.of("--recover-from-archive") : List.of(), restore.time());
       parent.terminal.note(
           started.isEmpty()
               ? "the cluster runs already"
@@ -105,7 +116,7 @@ final class DevCommand {
     return Path.of(launcher);
   }
 
-  private void configure(LocalCluster cluster, boolean secure, String sections) throws IOException {
+  private void configure(LocalCluster cluster, boolean secure, int shards, String sections) throws IOException {
     if (secure && cluster.exists() && !cluster.isSecured()) {
       throw Failure.usage(
           directory + " has a cluster without security; delete it with 'dev down --delete'");
@@ -120,7 +131,7 @@ final class DevCommand {
       cluster.nodes().forEach(node -> certs.add("--node=" + node.id()));
       var unused = run(certs);
     }
-    cluster.configure(sections);
+    cluster.configure(shards, sections);
   }
 
   private void createAdminKey(LocalCluster cluster) throws IOException {

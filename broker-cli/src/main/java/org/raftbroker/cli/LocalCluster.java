@@ -77,7 +77,7 @@ final class LocalCluster {
   }
 
   /** Writes the configurations that are missing, each with these further sections in YAML. */
-  void configure(String sections) throws IOException {
+  void configure(int shards, String sections) throws IOException {
     for (LocalNode node : nodes) {
       String security =
           """
@@ -88,23 +88,25 @@ final class LocalCluster {
               .formatted(
                   LocalNode.quoted(certificatesOf(node)),
                   LocalNode.quoted(certificatesOf(node).resolve("clients.crt")));
-      node.configure(isSecured() ? security + sections : sections);
+      node.configure(shards, isSecured() ? security + sections : sections);
     }
   }
 
   /**
    * Starts the nodes that do not run, and waits until all are ready. Returns those that it has
    * started; after a failure or an interrupt, it asks them to stop.
+   *
+   * @param extraTime how much longer than usual the start may take
    */
-  List<LocalNode> start(Path launcher, List<String> options)
+  List<LocalNode> start(Path launcher, List<String> options, Duration extraTime)
       throws IOException, InterruptedException {
     try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
       var unused = config.lock(); // two commands at once would start each node twice
-      return startMissing(launcher, options);
+      return startMissing(launcher, options, START_BOUND.plus(extraTime));
     }
   }
 
-  private List<LocalNode> startMissing(Path launcher, List<String> options)
+  private List<LocalNode> startMissing(Path launcher, List<String> options, Duration bound)
       throws IOException, InterruptedException {
     List<LocalNode> missing = new ArrayList<>();
     for (LocalNode node : nodes) {
@@ -118,7 +120,7 @@ final class LocalCluster {
       for (LocalNode node : missing) {
         started.put(node, node.start(launcher, options));
       }
-      awaitReady(started);
+      awaitReady(started, bound);
       return missing;
     } catch (IOException | InterruptedException | RuntimeException e) {
       started.values().forEach(Process::destroy);
@@ -138,9 +140,9 @@ final class LocalCluster {
     }
   }
 
-  private void awaitReady(Map<LocalNode, Process> started)
+  private void awaitReady(Map<LocalNode, Process> started, Duration bound)
       throws IOException, InterruptedException {
-    long deadlineNanos = System.nanoTime() + START_BOUND.toNanos();
+    long deadlineNanos = System.nanoTime() + bound.toNanos();
     for (LocalNode awaited : nodes) {
       while (!awaited.isReady()) {
         // Any of them, because the first start needs all nodes.
@@ -150,7 +152,7 @@ final class LocalCluster {
           }
         }
         if (isOver(deadlineNanos)) {
-          throw failure(awaited, "is not ready after " + START_BOUND.toSeconds() + " s");
+          throw failure(awaited, "is not ready after " + bound.toSeconds() + " s");
         }
         Thread.sleep(POLL.toMillis()); // /readyz can only be polled
       }

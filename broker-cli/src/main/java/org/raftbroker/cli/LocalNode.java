@@ -107,7 +107,7 @@ record LocalNode(Path cluster, int number) {
   }
 
   /** Writes the configuration unless it exists, with further sections in YAML at its end. */
-  void configure(String sections) throws IOException {
+  void configure(int shards, String sections) throws IOException {
     if (Files.exists(config())) {
       return;
     }
@@ -119,7 +119,7 @@ record LocalNode(Path cluster, int number) {
         %s and does not change it again. Keep this line, the ports and dataDir.
         # To apply other edits, restart the node.
         cluster:
-          name: %s
+          name: %s%s
           members:
         %snode:
           id: %s
@@ -128,6 +128,7 @@ record LocalNode(Path cluster, int number) {
             .formatted(
                 HEADER,
                 CLUSTER_NAME,
+                shards == 1 ? "" : "\n  shards: " + shards,
                 allIn(cluster).stream()
                     .map(node -> member.formatted(node.number))
                     .collect(Collectors.joining()),

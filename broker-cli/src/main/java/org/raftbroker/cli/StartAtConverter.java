@@ -14,8 +14,8 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Parses the value of {@code --from}: where a subscription starts. */
 final class StartAtConverter implements ITypeConverter<StartAt> {
-  /** Numbers from here on are times. In milliseconds, this is September 2001. */
-  private static final long FIRST_TIME_MILLIS = 1_000_000_000_000L;
+  /** A number with so many digits is a time in milliseconds. Ids after a restore have more. */
+  private static final int TIME_DIGITS = 13;
 
   static final String TIMES =
       "a time (2026-01-31T12:00:00Z, 2026-01-31, @1769860800000) or a time ago (10m)";
@@ -45,7 +45,7 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
       }
       if (text.matches("-?[0-9]+")) {
         long number = Long.parseLong(text);
-        return number < FIRST_TIME_MILLIS
+        return text.length() != TIME_DIGITS
             ? StartAt.id(number)
             : StartAt.time(Instant.ofEpochMilli(number));
       }

@@ -70,6 +70,7 @@ import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
+import org.raftbroker.server.grpc.BackupAdmin;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -158,6 +159,8 @@ public final class BrokerNode {
             cluster.shards(),
             budget.logBytes(cluster.shards()),
             budget.mergeBytes());
+    ForceNewCluster.survivor(config)
+        .beginIfRequested(data, stores, self.id(), earlier -> ControlPlane.aloneIn(earlier, config));
     sharedStorage = archived ? new SharedStorage(config) : null;
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
@@ -240,6 +243,7 @@ public final class BrokerNode {
             ratis.shards(),
             new ClusterAdmin(map, controlPlane.editor()),
             new AccessAdmin(security.policy, peers),
+            new BackupAdmin(ratis.backups(), controlPlane.editor(), clock),
             groups,
             retention,
             security.quotas,
@@ -276,6 +280,7 @@ public final class BrokerNode {
     metrics.watchPatterns(patterns::subscriptions);
     metrics.watch(membership);
     metrics.watch(config.node().dataDir(), budget.reserveBytes());
+    metrics.watchBackup(() -> map.map().backupMillis());
     metrics.watchClock(clock::skewMillis);
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
@@ -409,7 +414,7 @@ public final class BrokerNode {
     if (!started) {
       reasons.add("the node is starting");
     }
-    String outside = controlPlane.join().waitsFor();
+    String outside = controlPlane.waitsFor();
     if (outside != null) {
       reasons.add(outside);
     }

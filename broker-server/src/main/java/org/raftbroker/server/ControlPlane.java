@@ -28,6 +28,8 @@ import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
+import org.raftbroker.server.restore.Restore;
+import java.util.List;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -43,6 +45,7 @@ final class ControlPlane implements AutoCloseable {
   private final RatisNode ratis;
   private final MapEditor editor;
   private final MapWatcher follower;
+  private final Restore restore;
   private final ClusterJoin join;
   private final PlacementDriver placement;
   private final UpgradeDriver upgrade;
@@ -86,6 +89,7 @@ final class ControlPlane implements AutoCloseable {
             ratis.replicatedShards(),
             sharedStorage == null ? level -> {} : sharedStorage::raiseLevel,
             clock);
+    restore = new Restore(config.restore(), ratis, firstMap(config), self.id());
     join =
         new ClusterJoin(
             disk(listener),
@@ -104,6 +108,14 @@ final class ControlPlane implements AutoCloseable {
             config.cluster().shards(),
             config.cluster().members().stream().map(ControlPlane::clusterMember).toList());
     return empty.withPlacements(Placement.of(empty));
+  }
+
+  /** Returns the map of a cluster that this node begins alone, after the loss of a majority. */
+  static ClusterMap aloneIn(ClusterMap earlier, NodeConfig config) {
+    ClusterMap empty =
+        ClusterMap.of(
+            earlier.replicas(), config.cluster().shards(), List.of(clusterMember(config.self())));
+    return Restore.inherit(empty.withPlacements(Placement.of(empty)), earlier);
   }
 
   private static ClusterMember clusterMember(Member member) {
@@ -128,10 +140,12 @@ final class ControlPlane implements AutoCloseable {
 
   private BootstrapResponse bootstrapAnswer(Member self) {
     ClusterConfig cluster = config.cluster();
+    boolean isUndecided = ratis.isUndecided();
     return BootstrapResponse.newBuilder()
+        .setRestorePoint(isUndecided ? restore.proposal() : ratis.restorePoint())
         .setMemberId(self.id())
         .setDisk(self.disk())
-        .setBootstrapped(!ratis.isUndecided()) // it may have voted
+        .setBootstrapped(!isUndecided) // it may have voted
         .putAllFirstDisks(ratis.firstDisks())
         .setShards(cluster.shards())
         .setReplicas(cluster.replicas())
@@ -162,8 +176,17 @@ final class ControlPlane implements AutoCloseable {
       }
 
       @Override
-      public void bootstrap(SortedMap<String, String> firstDisks) throws IOException {
-        ratis.bootstrap(firstDisks, editor.current().map().placements(), listener);
+      public void chooseRestorePoint(List<String> others) throws IOException {
+        restore.propose(others);
+      }
+
+      @Override
+      public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint) throws IOException {
+        if (!restorePoint.isEmpty()) {
+          restore.stage(restorePoint);
+        }
+        // The map that others have may have moved on during a restore.
+        ratis.bootstrap(firstDisks, firstMap(config).placements(), restorePoint, listener);
       }
 
       @Override
@@ -183,7 +206,16 @@ final class ControlPlane implements AutoCloseable {
     };
   }
 
+  /** Returns what keeps this node out of the cluster, as text for people; null if nothing does. */
+  @Nullable String waitsFor() {
+    String restoring = restore.progress();
+    return restoring == null ? join.waitsFor() : restoring;
+  }
+
   void start(Scheduler upkeep) {
+    if (!config.restore().from().isEmpty() && !ratis.isUndecided() && ratis.restorePoint().isEmpty()) {
+      log.atWarn().log("restore.from has no effect, because this disk belongs to a cluster");
+    }
     follower.start();
     join.start(upkeep);
     placement.start(upkeep);

@@ -35,6 +35,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
     description = "Runs one RaftBroker node until it is stopped (SIGTERM or Ctrl-C).",
     customSynopsis = {
       "broker-server --config=FILE [--show-config] [--recover-from-archive]",
+      "       broker-server --config=FILE --force-new-cluster [--yes]",
       "       broker-server --dev [OPTIONS]"
     },
     mixinStandardHelpOptions = true,
@@ -78,6 +79,15 @@ public final class Main implements Callable<Integer> {
           "After the loss of every node's disk: rebuild empty shards from PostgreSQL and Cassandra."
               + " Has no effect on a cluster that still has its disks.")
   private boolean recoverFromArchive;
+
+  @Option(
+      names = "--force-new-cluster",
+      description =
+          "After the loss of most disks: say what a new cluster of this node alone would lose, and exit. The node may be running.")
+  private boolean forceNewCluster;
+
+  @Option(names = "--yes", description = "Accept that loss. The node's next start begins the new cluster.")
+  private boolean yes;
 
   @ArgGroup(exclusive = false, heading = "%nFor development:%n")
   private @Nullable DevNode dev;
@@ -126,6 +136,10 @@ public final class Main implements Callable<Integer> {
       throw new ParameterException(
           spec.commandLine(), "Give either --config=FILE, or --dev for one node without a file");
     }
+    if (forceNewCluster ? dev != null : yes) {
+      throw new ParameterException(
+          spec.commandLine(), "--yes needs --force-new-cluster, which needs --config=FILE");
+    }
     // First, so that Ctrl-C at any moment deletes temporary data.
     Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "stop"));
     try {
@@ -151,6 +165,9 @@ public final class Main implements Callable<Integer> {
       System.err.println("cannot write the data (" + e + "); name a directory with --data-dir");
       return cleanUp(EXIT_FAILED);
     }
+    if (forceNewCluster) {
+      return forceNewCluster(config);
+    }
     config.warnings().forEach(warning -> log.atWarn().log(warning));
     stopTimeout = config.shutdown().timeout();
     BrokerNode node = start(config);
@@ -161,6 +178,16 @@ public final class Main implements Callable<Integer> {
     started.complete(node);
     new CountDownLatch(1).await(); // the shutdown hook ends the process
     return 0;
+  }
+
+  private int forceNewCluster(NodeConfig config) {
+    try {
+      ForceNewCluster.run(config, yes, System.out);
+      return 0;
+    } catch (IOException e) {
+      System.err.println("cannot begin a new cluster: " + e.getMessage());
+      return EXIT_FAILED;
+    }
   }
 
   private void awaitReady(BrokerNode node) throws InterruptedException {

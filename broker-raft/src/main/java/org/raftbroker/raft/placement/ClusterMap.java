@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param accessPolicy keys, permissions and tenants, which every node needs, too; not interpreted
  *     here
  * @param id the cluster's id; empty until the first node has registered
+ * @param backupMillis the latest time that a backup can restore; 0 if none was made
  */
 public record ClusterMap(
     int replicas,
@@ -29,6 +30,7 @@ public record ClusterMap(
     ByteString accessPolicy,
     String id,
     Levels levels,
+    long backupMillis,
     UnknownFields unknown) {
 
   public ClusterMap {
@@ -47,7 +49,7 @@ public record ClusterMap(
         Collections.nCopies(shards, List.of()),
         ByteString.EMPTY,
         "",
-        Levels.ofNewCluster(),
+        Levels.ofNewCluster(), 0,
         UnknownFields.NONE);
   }
 
@@ -97,12 +99,12 @@ public record ClusterMap(
   /** Another common level resets the timer of an upgrade: each level gets the whole time. */
   private ClusterMap withMembers(SortedMap<String, ClusterMember> changed) {
     ClusterMap map =
-        new ClusterMap(replicas, paused, changed, placements, accessPolicy, id, levels, unknown);
+        new ClusterMap(replicas, paused, changed, placements, accessPolicy, id, levels, backupMillis, unknown);
     return map.commonLevel() == commonLevel() ? map : map.withLevels(levels.withTimer(0, 0));
   }
 
   public ClusterMap withPaused(boolean now) {
-    return new ClusterMap(replicas, now, members, placements, accessPolicy, id, levels, unknown);
+    return new ClusterMap(replicas, now, members, placements, accessPolicy, id, levels, backupMillis, unknown);
   }
 
   public ClusterMap withPlacement(int shard, List<String> placement) {
@@ -112,20 +114,24 @@ public record ClusterMap(
   }
 
   public ClusterMap withPlacements(List<List<String>> all) {
-    return new ClusterMap(replicas, paused, members, all, accessPolicy, id, levels, unknown);
+    return new ClusterMap(replicas, paused, members, all, accessPolicy, id, levels, backupMillis, unknown);
   }
 
   public ClusterMap withAccessPolicy(ByteString changed) {
-    return new ClusterMap(replicas, paused, members, placements, changed, id, levels, unknown);
+    return new ClusterMap(replicas, paused, members, placements, changed, id, levels, backupMillis, unknown);
   }
 
   public ClusterMap withId(String clusterId) {
     return new ClusterMap(
-        replicas, paused, members, placements, accessPolicy, clusterId, levels, unknown);
+        replicas, paused, members, placements, accessPolicy, clusterId, levels, backupMillis, unknown);
   }
 
   public ClusterMap withLevels(Levels changed) {
     return new ClusterMap(
-        replicas, paused, members, placements, accessPolicy, id, changed, unknown);
+        replicas, paused, members, placements, accessPolicy, id, changed, backupMillis, unknown);
+  }
+
+  public ClusterMap withBackupMillis(long millis) {
+    return new ClusterMap(replicas, paused, members, placements, accessPolicy, id, levels, millis, unknown);
   }
 }

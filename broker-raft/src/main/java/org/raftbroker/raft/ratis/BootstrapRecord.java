@@ -11,6 +11,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.stream.Collectors;
+import java.util.Map;
+import java.util.UUID;
 import org.raftbroker.message.FeatureLevel;
 
 /**
@@ -26,6 +28,7 @@ final class BootstrapRecord {
   private static final String STATE = "state";
   private static final String CLUSTER_ID = "clusterId";
   private static final String LEVEL = "level";
+  private static final String RESTORE_POINT = "restorePoint";
   private static final String FIRST_DISK = "disk.";
   private static final String SHARD = "shard.";
   private static final String PENDING = "pending";
@@ -39,6 +42,7 @@ final class BootstrapRecord {
   private final Path file;
   private volatile State state;
   private volatile String clusterId = "";
+  private volatile String restorePoint = "";
   private int level = FeatureLevel.FIRST; // guarded by this
   private volatile SortedMap<String, String> firstDisks = new TreeMap<>();
   private final SortedMap<Integer, List<String>> firstVoters = new TreeMap<>();
@@ -71,6 +75,7 @@ final class BootstrapRecord {
       throw new IOException(FeatureLevel.tooHigh("the data in " + file.getParent(), level));
     }
     clusterId = properties.getProperty(CLUSTER_ID, "");
+    restorePoint = properties.getProperty(RESTORE_POINT, "");
     SortedMap<String, String> disks = new TreeMap<>();
     for (String key : properties.stringPropertyNames()) {
       String value = properties.getProperty(key);
@@ -119,12 +124,29 @@ final class BootstrapRecord {
    * @param firstVotersByShard only those shards that have a replica here
    */
   synchronized void bootstrap(
-      SortedMap<String, String> disks, SortedMap<Integer, List<String>> firstVotersByShard)
+      SortedMap<String, String> disks, SortedMap<Integer, List<String>> firstVotersByShard, String restored)
       throws IOException {
+    restorePoint = restored;
     firstDisks = new TreeMap<>(disks);
     firstVoters.putAll(firstVotersByShard);
     pending.addAll(firstVotersByShard.keySet());
     write(State.BOOTSTRAPPED, ClusterId.of(disks), FeatureLevel.supported());
+  }
+
+  /** Returns the backup with which the cluster began; empty if none, or if this disk came later. */
+  String restorePoint() {
+    return restorePoint;
+  }
+
+  /** Records that this disk has left its cluster, and begins a new one with all shards. */
+  synchronized void beginAlone(String selfId, String disk, int shards) throws IOException {
+    firstDisks = new TreeMap<>(Map.of(selfId, disk));
+    for (int shard = 0; shard < shards; shard++) {
+      firstVoters.put(shard, List.of(selfId));
+      pending.add(shard);
+    }
+    // The disk is the same as before, and may do this again, so its name cannot give the id.
+    write(State.BOOTSTRAPPED, UUID.randomUUID().toString(), level);
   }
 
   /** Records that the cluster exists, and that this disk joins it empty. */
@@ -150,6 +172,7 @@ final class BootstrapRecord {
     Properties properties = new Properties();
     properties.setProperty(STATE, next.name());
     properties.setProperty(CLUSTER_ID, nextId);
+    properties.setProperty(RESTORE_POINT, restorePoint);
     properties.setProperty(LEVEL, Integer.toString(nextLevel));
     firstDisks.forEach((id, disk) -> properties.setProperty(FIRST_DISK + id, disk));
     firstVoters.forEach(

@@ -25,6 +25,8 @@ import org.raftbroker.raft.health.DiskConfig;
  * store/N/1          shard N's store (RocksDB); 2, 3, … after as many snapshots were installed
  * term/N            the highest term in which shard N's replica voted
  * quarantine/N      that shard N is damaged or new here, and how far its arrival has come
+ * checkpoints/ID    what a backup is copying
+ * staging/N         shard N while it is being restored
  * probe, ballast    see {@link Disk}
  * librocksdbjni…    RocksDB's native library, unpacked at each start
  * </pre>
@@ -154,7 +156,23 @@ public final class DataDirectory implements AutoCloseable {
     return new TermRecord(root.resolve("term").resolve(Integer.toString(shard)));
   }
 
+  Path checkpoints() {
+    return root.resolve("checkpoints");
+  }
+
+  Path staging() {
+    return root.resolve("staging");
+  }
+
+  Path staged(int shard) {
+    return staging().resolve(Integer.toString(shard));
+  }
+
   Quarantine quarantine(int shard) {
+    return quarantine(root, shard);
+  }
+
+  static Quarantine quarantine(Path root, int shard) {
     return new Quarantine(root.resolve("quarantine").resolve(Integer.toString(shard)));
   }
 

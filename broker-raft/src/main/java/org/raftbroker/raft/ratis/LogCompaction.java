@@ -149,7 +149,7 @@ final class LogCompaction {
 
   /**
    * Returns the first entry to keep. Some stay for followers that return: a limited number, of at
-   * most a quarter of the bytes between two snapshots, and no more than the snapshot itself has.
+   * most a quarter of the bytes between two snapshots, and no more than the snapshot itself has. For a backup that follows the log, only that quarter is the limit.
    */
   private long firstKept(long snapshotIndex) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
@@ -158,7 +158,12 @@ final class LogCompaction {
             snapshotIndex, Math.min(config.snapshotEveryBytes() / 4, storeBytes));
     long applied = replica.appliedIndex();
     long needed = disk.isLow() ? applied : applied - followerLag();
-    return Math.max(applied - config.keepEntries(), Math.min(byBytes, needed));
+    long forFollowers = Math.max(applied - config.keepEntries(), Math.min(byBytes, needed));
+    long forBackups =
+        Math.max(
+            replica.logFiles.firstWithin(snapshotIndex, config.snapshotEveryBytes() / 4),
+            replica.logReaders.firstNeeded());
+    return disk.isLow() ? forFollowers : Math.min(forFollowers, forBackups);
   }
 
   private void dropSome(ShardStateMachine machine, RaftLog raftLog) throws IOException {

@@ -6,6 +6,9 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
+import java.util.List;
+import java.util.ArrayList;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -158,11 +161,24 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
   }
 
   private static long term(byte[] file, @Nullable Frame frame) {
-    if (frame == null) {
-      return 0;
+    return frame == null ? 0 : entry(file, frame).getTerm();
+  }
+
+  /** Returns the complete entries at the beginning of a file. */
+  static List<LogEntryProto> entries(byte[] file) {
+    List<LogEntryProto> entries = new ArrayList<>();
+    int end = of(file).end;
+    for (int at = HEADER.length; at < end; ) {
+      Frame frame = Objects.requireNonNull(Frame.at(file, at));
+      entries.add(entry(file, frame));
+      at = (int) frame.end;
     }
+    return entries;
+  }
+
+  private static LogEntryProto entry(byte[] file, Frame frame) {
     try {
-      return LogEntryProto.parseFrom(ByteBuffer.wrap(file, frame.bodyAt, frame.length)).getTerm();
+      return LogEntryProto.parseFrom(ByteBuffer.wrap(file, frame.bodyAt, frame.length));
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException("a log entry with the right checksum cannot be parsed", e);
     }

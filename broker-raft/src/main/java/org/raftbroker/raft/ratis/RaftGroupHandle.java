@@ -58,8 +58,12 @@ final class RaftGroupHandle {
   RaftGroupHandle(String cluster, int shard, RaftServer server) {
     this.shard = shard;
     this.server = server;
-    // The same on every node, and never changes.
-    this.id =
+    this.id = id(cluster, shard);
+  }
+
+  /** Returns a group's id, which is the same on every node and never changes. */
+  static RaftGroupId id(String cluster, int shard) {
+    return
         RaftGroupId.valueOf(
             UUID.nameUUIDFromBytes(("raftbroker/" + cluster + "/" + shard).getBytes(UTF_8)));
   }

@@ -44,6 +44,9 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import org.raftbroker.raft.BackupSource;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -69,6 +72,8 @@ public final class RatisNode implements AutoCloseable {
   private final Map<RaftGroupId, RatisReplica> replicaByGroup = new HashMap<>();
   private final List<ReplicatedShard> shards = new ArrayList<>();
   private final ShardMaintenance maintenance;
+  private final RocksStores stores;
+  private final BackupReader backups;
   final Scrub scrub;
   private volatile boolean closing;
 
@@ -154,6 +159,8 @@ public final class RatisNode implements AutoCloseable {
             RaftSettings.snapshotEveryEntries(settings.raft, settings.shards));
     this.maintenance =
         new ShardMaintenance(shared, snapshots, data.disk, replicas, shards, this::mapToFollow);
+    this.stores = stores;
+    this.backups = new BackupReader(data, replicas, shards, clockMillis, scheduler);
     this.scrub = new Scrub(settings.selfId, replicas, shards, directory, otherNodes);
   }
 
@@ -233,6 +240,10 @@ public final class RatisNode implements AutoCloseable {
     data.disk.start();
     // Before the server listens: Ratis fails a replica that receives entries while it starts.
     replicas.forEach(replica -> replica.start(listener));
+    if (!isUndecided()) {
+      clearStaging();
+    }
+    backups.start();
     server.start();
     maintenance.start();
     scrub.start();
@@ -274,25 +285,57 @@ public final class RatisNode implements AutoCloseable {
    *
    * @param firstDisks the disks of all first members, as they have agreed
    * @param placements by shard, the same on all first members
+   * @param restorePoint the backup from which the replicas were {@link #stage}d; empty if they
+   *     start empty
    */
   public void bootstrap(
-      SortedMap<String, String> firstDisks, List<List<String>> placements, ApplyListener listener)
+      SortedMap<String, String> firstDisks, List<List<String>> placements, String restorePoint, ApplyListener listener)
       throws IOException {
+    if (restorePoint.isEmpty()) {
+      clearStaging(); // a restore may have been given up
+    }
     SortedMap<Integer, List<String>> here = new TreeMap<>();
     for (int shard = 0; shard < placements.size(); shard++) {
       if (placements.get(shard).contains(server.getId().toString())) {
         here.put(shard, placements.get(shard));
       }
     }
-    bootstrap.bootstrap(firstDisks, here);
+    bootstrap.bootstrap(firstDisks, here, restorePoint);
     for (int shard : here.keySet()) {
       replicas.get(shard).start(listener);
     }
+    clearStaging();
+  }
+
+  /** Returns the backup with which the cluster began; empty if none, or if this disk came later. */
+  public String restorePoint() {
+    return bootstrap.restorePoint();
+  }
+
+  /** Returns a directory for the input of {@link #stage}. It stays until the node has replicas. */
+  public Path stagingDirectory(String name) throws IOException {
+    return Files.createDirectories(data.staging().resolve(name));
+  }
+
+  /** Begins to make the first replica of a shard from a checkpoint, before {@link #bootstrap}. */
+  public StagedReplica stage(int shard, Path checkpoint) throws IOException {
+    return new StagedReplica(data, stores, shard, checkpoint);
+  }
+
+  private void clearStaging() throws IOException {
+    if (bootstrap.pending().isEmpty()) {
+      SnapshotDirectory.deleteTree(data.staging());
+    }
+  }
+
+  public BackupSource backups() {
+    return backups;
   }
 
   /** Joins an existing cluster: this node waits for the cluster map to give it replicas. */
   public void join() throws IOException {
     bootstrap.join();
+    clearStaging();
   }
 
   /** Makes replicas move to where this map wants them. Any thread; does not block. */
@@ -375,6 +418,7 @@ public final class RatisNode implements AutoCloseable {
     closing = true;
     maintenance.close();
     scrub.close();
+    backups.close();
     server.close();
     replicas.forEach(RatisReplica::close);
     timer.close();

@@ -48,6 +48,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   final TermRecord term;
   final ReplicaHealth health;
   final Removal removal = new Removal();
+  final LogReaders logReaders = new LogReaders();
 
   // Set by the thread that starts the replica, before Ratis reads the log.
   volatile LogFiles logFiles;
@@ -99,6 +100,9 @@ final class RatisReplica implements ReplicatedShard.Replica {
   void start(ApplyListener told) {
     this.listener = told;
     try {
+      if (isBootstrapping() && Files.exists(data.staged(number))) {
+        takeStaged();
+      }
       Quarantine.Mark mark = quarantine.mark();
       if (mark != null) {
         arrival = mark;
@@ -115,6 +119,19 @@ final class RatisReplica implements ReplicatedShard.Replica {
       outOfService("shard " + number + " cannot start", e);
       removeGroup();
     }
+  }
+
+  /** Replaces whatever is here by a {@link StagedReplica}. Can be repeated after a crash. */
+  private void takeStaged() throws IOException {
+    SnapshotDirectory.deleteTree(logDirectory());
+    SnapshotDirectory.deleteTree(home.root());
+    if (Files.exists(home.root().resolveSibling("."))) {
+      Durable.sync(home.root().resolveSibling("."));
+    }
+    Files.createDirectories(data.raft());
+    Files.move(data.staged(number), logDirectory(), StandardCopyOption.ATOMIC_MOVE);
+    Durable.sync(data.raft());
+    Durable.sync(data.staging());
   }
 
   boolean isOnDisk() {

@@ -54,6 +54,18 @@ final class SnapshotDirectory implements StateMachineStorage {
     return snapshots.isEmpty() ? -1 : snapshots.get(0).at.getIndex();
   }
 
+  /** Returns the latest snapshot in a state machine's directory. */
+  static Path latestIn(Path stateMachineDirectory) throws IOException {
+    return newestFirst(stateMachineDirectory).stream()
+        .findFirst()
+        .orElseThrow(() -> new IOException(stateMachineDirectory + " has no snapshot"))
+        .path;
+  }
+
+  static String name(long term, long index) {
+    return "snapshot." + term + "_" + index;
+  }
+
   private static List<Named> newestFirst(Path place) throws IOException {
     if (!Files.isDirectory(place)) {
       return List.of();
@@ -198,7 +210,7 @@ final class SnapshotDirectory implements StateMachineStorage {
             .findFirst()
             .map(earlier -> "." + (earlier.renewals + 1))
             .orElse("");
-    Path snapshot = place().resolve("snapshot." + at.getTerm() + "_" + at.getIndex() + suffix);
+    Path snapshot = place().resolve(name(at.getTerm(), at.getIndex()) + suffix);
     Files.move(place().resolve(UNFINISHED), snapshot, StandardCopyOption.ATOMIC_MOVE);
     Durable.sync(place());
     reload();

@@ -51,7 +51,7 @@ final class TermRecord {
    * @throws CorruptedFileException if the term cannot be found anywhere
    */
   synchronized void restore(Path groupDirectory, long lastLogTerm) throws IOException {
-    Path ratisFile = groupDirectory.resolve("current").resolve("raft-meta");
+    Path ratisFile = ratisFile(groupDirectory);
     long known = read(ratisFile, false);
     long term = read(file, true);
     if (Files.exists(file) && term == UNREADABLE && known == UNREADABLE) {
@@ -60,12 +60,20 @@ final class TermRecord {
     // Without a record the replica has never voted.
     long needed = Math.max(lastLogTerm, Math.max(term, 0));
     if (known < needed) {
-      Properties properties = new Properties();
-      properties.setProperty(TERM, Long.toString(needed));
-      properties.setProperty("votedFor", "");
-      Durable.write(ratisFile, properties, "");
+      writeForRatis(groupDirectory, needed);
     }
     atLeast(Math.max(needed, known));
+  }
+
+  static void writeForRatis(Path groupDirectory, long term) throws IOException {
+    Properties properties = new Properties();
+    properties.setProperty(TERM, Long.toString(term));
+    properties.setProperty("votedFor", "");
+    Durable.write(ratisFile(groupDirectory), properties, "");
+  }
+
+  private static Path ratisFile(Path groupDirectory) {
+    return groupDirectory.resolve("current").resolve("raft-meta");
   }
 
   /** Returns the term in a file; {@link #UNREADABLE} if the file is missing or damaged. */

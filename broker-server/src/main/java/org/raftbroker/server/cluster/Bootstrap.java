@@ -26,8 +26,8 @@ final class Bootstrap {
 
   sealed interface Decision {}
 
-  /** The cluster is new: start it on these disks. */
-  record Begin(SortedMap<String, String> firstDisks) implements Decision {}
+  /** The cluster is new: start it on these disks, with a backup unless the point is empty. */
+  record Begin(SortedMap<String, String> firstDisks, String restorePoint) implements Decision {}
 
   /** The cluster exists: join it with an empty disk. */
   record Join(String why) implements Decision {}
@@ -51,7 +51,7 @@ final class Bootstrap {
       BootstrapResponse answer = entry.getValue();
       if (answer != null && answer.getBootstrapped()) {
         return disk.equals(answer.getFirstDisksMap().get(selfId))
-            ? new Begin(new TreeMap<>(answer.getFirstDisksMap()))
+            ? new Begin(new TreeMap<>(answer.getFirstDisksMap()), answer.getRestorePoint())
             : new Join(entry.getKey() + " already has data and does not know this disk");
       }
     }
@@ -72,7 +72,7 @@ final class Bootstrap {
       }
     }
     return silent.isEmpty()
-        ? new Begin(disks)
+        ? new Begin(disks, own.getRestorePoint())
         : new Wait(
             String.format(
                 "this disk is empty, and while %s%s not answer, this node cannot know whether"
@@ -86,9 +86,14 @@ final class Bootstrap {
             difference("cluster.shards", own.getShards(), other.getShards()),
             difference("cluster.replicas", own.getReplicas(), other.getReplicas()),
             difference("cluster.members", own.getFirstMembersList(), other.getFirstMembersList()),
+            difference("the backup to restore", quoted(own.getRestorePoint()), quoted(other.getRestorePoint())),
             difference("feature level", own.getSupportedLevel(), other.getSupportedLevel()))
         .flatMap(Optional::stream)
         .collect(Collectors.joining("; "));
+  }
+
+  private static String quoted(String text) {
+    return '"' + text + '"';
   }
 
   private static Optional<String> difference(String name, Object own, Object other) {

@@ -24,6 +24,7 @@ import org.raftbroker.server.cluster.Bootstrap.Wait;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
+import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -53,7 +54,11 @@ public final class ClusterJoin {
 
     boolean isEmpty();
 
-    void bootstrap(SortedMap<String, String> firstDisks) throws IOException;
+    /** Chooses the backup to restore, if any, given the choices of the other first members. */
+    void chooseRestorePoint(List<String> others) throws IOException;
+
+    /** Starts the first replicas; a restore may take hours. */
+    void bootstrap(SortedMap<String, String> firstDisks, String restorePoint) throws IOException;
 
     /** Joins an existing cluster with an empty disk. */
     void join() throws IOException;
@@ -110,8 +115,14 @@ public final class ClusterJoin {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IOException | RuntimeException e) {
-      log.atError().setCause(e).log("this node cannot join the cluster; retrying");
-      waitsFor = String.valueOf(e.getMessage());
+      String why = String.valueOf(e.getMessage());
+      if (!why.equals(waitsFor)) {
+        log.atError()
+            .setCause(e instanceof IOException ? null : e)
+            .addKeyValue("why", why)
+            .log("this node cannot join the cluster; retrying");
+      }
+      waitsFor = why;
     }
   }
 
@@ -129,19 +140,18 @@ public final class ClusterJoin {
   }
 
   private void decide() throws IOException, InterruptedException {
-    BootstrapResponse own = ownAnswer.get();
-    List<String> firstMembers = own.getFirstMembersList();
+    List<String> firstMembers = ownAnswer.get().getFirstMembersList();
     if (!firstMembers.contains(self.id())) {
       disk.join();
       log.atInfo().log("this node is not one of the first members; joining the cluster");
       return;
     }
-    Decision decision = Bootstrap.decide(own, askAll(firstMembers));
+    Decision decision = decide(firstMembers);
     if (decision instanceof Begin begin) {
+      disk.bootstrap(begin.firstDisks(), begin.restorePoint());
       log.atInfo()
           .addKeyValue("firstMembers", begin.firstDisks().keySet())
           .log("the cluster is new; this node is one of its first members");
-      disk.bootstrap(begin.firstDisks());
     } else if (decision instanceof Join join) {
       log.atWarn()
           .addKeyValue("why", join.why())
@@ -150,6 +160,23 @@ public final class ClusterJoin {
     } else if (decision instanceof Wait wait) {
       wait(wait.why());
     }
+  }
+
+  /**
+   * Decides with a restore point that stayed the same while this node asked the others. So no two
+   * members begin with different ones.
+   */
+  private Decision decide(List<String> firstMembers) throws IOException, InterruptedException {
+    BootstrapResponse own = ownAnswer.get();
+    SortedMap<String, @Nullable BootstrapResponse> answers = askAll(firstMembers);
+    List<BootstrapResponse> given = answers.values().stream().flatMap(Stream::ofNullable).toList();
+    // A node that joins needs no backup, which may be long gone.
+    if (given.stream().noneMatch(BootstrapResponse::getBootstrapped)) {
+      disk.chooseRestorePoint(given.stream().map(BootstrapResponse::getRestorePoint).toList());
+    }
+    return own.equals(ownAnswer.get())
+        ? Bootstrap.decide(own, answers)
+        : new Wait("the first members are agreeing on the backup to restore");
   }
 
   private SortedMap<String, @Nullable BootstrapResponse> askAll(List<String> firstMembers)

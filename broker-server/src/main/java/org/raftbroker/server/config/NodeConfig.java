@@ -25,6 +25,7 @@ import org.raftbroker.server.membership.serf.SerfConfig;
 import org.raftbroker.server.tracing.TracingConfig;
 import org.raftbroker.storage.cassandra.CassandraConfig;
 import org.raftbroker.storage.postgres.PostgresConfig;
+import org.raftbroker.server.restore.RestoreConfig;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
 /** The whole configuration of a node, with one record for each section of its file. */
@@ -48,6 +49,7 @@ public record NodeConfig(
     LimitsConfig limits,
     PlacementConfig placement,
     UpgradeConfig upgrade,
+    RestoreConfig restore,
     ConsoleConfig console,
     TracingConfig tracing,
     ShutdownConfig shutdown) {
@@ -109,9 +111,13 @@ public record NodeConfig(
             LimitsConfig.read(yaml.section("limits")),
             PlacementConfig.read(yaml.section("placement")),
             UpgradeConfig.read(yaml.section("upgrade")),
+            RestoreConfig.read(yaml.section("restore")),
             ConsoleConfig.read(yaml.section("http").section("console")),
             TracingConfig.read(yaml.section("tracing")),
             ShutdownConfig.read(yaml.section("shutdown")));
+    if (config.archive.enabled() && !config.restore.from().isEmpty()) {
+      yaml.section("restore").problem("from", "cannot be used with archive.enabled; see --recover-from-archive");
+    }
     checkHeap(yaml.section("raft"), "logMemoryBytes", config.raft.logMemoryBytes());
     checkHeap(yaml.section("store"), "writeBufferBytes", config.store.writeBufferBytes());
     checkHeap(yaml.section("delivery"), "tailBytes", config.delivery.tailBytes());

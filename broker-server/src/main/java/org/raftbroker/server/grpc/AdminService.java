@@ -44,6 +44,7 @@ public record AdminService(
     Shards shards,
     ClusterAdmin cluster,
     AccessAdmin access,
+    BackupAdmin backups,
     Groups groups,
     RetentionPolicies retention,
     Quotas quotas,
@@ -73,7 +74,7 @@ public record AdminService(
         .bindTo(
             new RetentionAdmin(retention, limits.idempotencyWindow())
                 .bindTo(
-                    new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(nodes)))))
+                    new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(backups.bindTo(nodes))))))
         .build();
   }
 

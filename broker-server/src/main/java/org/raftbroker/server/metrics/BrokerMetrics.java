@@ -207,6 +207,14 @@ public final class BrokerMetrics
         () -> skewMillis.getAsLong() / 1e3);
   }
 
+  /** Adds the latest time that a backup can restore. Call once. */
+  public void watchBackup(LongSupplier untilMillis) {
+    gauge(
+        "broker.backup.timestamp.seconds",
+        "The latest time that a backup can restore, since 1970; 0 without one",
+        () -> untilMillis.getAsLong() / 1e3);
+  }
+
   /** Adds when this node's certificate expires. Call once. */
   public void watchCertificate(Supplier<Instant> expires) {
     gauge(

@@ -31,13 +31,13 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
     return last.isAfter(time) ? last : time;
   }
 
-  public List<StoredFile> files() {
+  static List<StoredFile> files(Manifest manifest) {
     return manifest.getShardsList().stream().flatMap(shard -> shard.getFilesList().stream()).toList();
   }
 
-  /** Returns the size of its checkpoints, including the files that it shares with other backups. */
-  public long bytes() {
-    return files().stream().mapToLong(StoredFile::getBytes).sum();
+  /** Returns the size of a backup's checkpoints, including the files that it shares with others. */
+  public static long bytes(Manifest manifest) {
+    return files(manifest).stream().mapToLong(StoredFile::getBytes).sum();
   }
 
   /**

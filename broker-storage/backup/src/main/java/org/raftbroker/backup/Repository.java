@@ -222,8 +222,7 @@ public final class Repository implements AutoCloseable {
 
   private static Set<String> partNames(Manifest manifest) {
     Set<String> names = new HashSet<>();
-    manifest.getShardsList().stream()
-        .flatMap(shard -> shard.getFilesList().stream())
+    Backup.files(manifest).stream()
         .flatMap(file -> Part.of(file).stream())
         .forEach(part -> names.add(part.name));
     return names;

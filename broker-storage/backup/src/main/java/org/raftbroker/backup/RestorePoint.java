@@ -12,6 +12,11 @@ import java.util.List;
 public record RestorePoint(Instant backup, Instant until) {
   private static final String SEPARATOR = " until ";
 
+  /** Returns whether a text is the result of {@link #toString}. */
+  public static boolean isOne(String text) {
+    return text.contains(SEPARATOR);
+  }
+
   /** Parses the result of {@link #toString}. */
   public static RestorePoint parse(String text) {
     List<String> times = List.of(text.split(SEPARATOR, 2));

@@ -32,14 +32,18 @@ public final class Verifier {
    * @throws IOException if the repository cannot be read
    */
   public List<String> damage(Instant time) throws IOException {
-    Backup backup;
     try {
-      backup = repository.backup(time);
+      Backup backup = repository.backup(time);
+      return damage(backup, backup.until());
     } catch (BackupException.Damaged e) {
       return List.of(BackupException.text(e));
     }
+  }
+
+  /** Returns the damage that prevents a restore to one moment. */
+  public List<String> damage(Backup backup, Instant moment) throws IOException {
     List<String> damage = new ArrayList<>();
-    for (StoredFile file : backup.files()) {
+    for (StoredFile file : Backup.files(backup.manifest())) {
       for (Part part : Part.of(file)) {
         Optional<String> known = damageByPart.get(part);
         Optional<String> found = known != null ? known : damage(() -> repository.get(part));
@@ -47,9 +51,12 @@ public final class Verifier {
         found.ifPresent(damage::add);
       }
     }
-    damage(() -> backup.logUntil(backup.until())).ifPresent(damage::add);
+    damage(() -> backup.logUntil(moment)).ifPresent(damage::add);
     for (Segment segment : backup.log()) {
-      damage(() -> repository.get(time, segment)).ifPresent(damage::add);
+      damage(() -> repository.get(backup.time(), segment)).ifPresent(damage::add);
+      if (!segment.until().isBefore(moment)) {
+        break;
+      }
     }
     return damage;
   }

@@ -1,0 +1,248 @@
+package org.raftbroker.cli;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.backup.Backup;
+import org.raftbroker.backup.BackupException;
+import org.raftbroker.backup.Repository;
+import org.raftbroker.backup.Verifier;
+import org.raftbroker.client.RetryPolicy;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.RecordBackupRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** Creates and manages backups. */
+@Command(
+    name = "backup",
+    description = {
+      "Backs up the whole cluster while it serves, and manages the backups.",
+      "To restore one, start empty nodes with the setting restore.from, or see 'dev up --restore'."
+    })
+final class BackupCommand {
+  private static final Duration MIN_INTERVAL = Duration.ofSeconds(10);
+
+  /** How often a backup that follows the log tells the cluster how far it has come. */
+  private static final Duration REPORT_PERIOD = Duration.ofSeconds(10);
+
+  /** With less, a node would give up a checkpoint between two turns of its shard. */
+  private static final long MIN_BYTES_PER_SECOND = 1 << 20;
+
+  private static final String KEEP =
+      "Delete the backups that restore no moment of this last period, such as 7d. The newest"
+          + " always stays.";
+
+  @ParentCommand Brokerctl parent;
+
+  static final class Target {
+    @Parameters(
+        paramLabel = "TARGET",
+        description =
+            "A directory, or s3://BUCKET/PREFIX with the variables of AWS' tools:"
+                + " AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.")
+    String location;
+
+    Repository open() throws IOException {
+      return Repository.at(location);
+    }
+  }
+
+  static final class Plan {
+    @Option(
+        names = "--rate",
+        paramLabel = "SIZE",
+        converter = SizeConverter.class,
+        defaultValue = "32MiB",
+        description = "Most bytes of files to copy in a second; at least 1MiB. Default: 32MiB.")
+    long bytesPerSecond;
+
+    @Option(names = "--keep", paramLabel = "DURATION", description = KEEP)
+    @Nullable Duration keep;
+
+    @Option(
+        names = "--follow",
+        description =
+            "Run until interrupted, and also store the log as it grows, so that every moment can be"
+                + " restored.")
+    boolean follow;
+
+    @Option(
+        names = "--every",
+        paramLabel = "DURATION",
+        description =
+            "With --follow: begin a new backup this often, which bounds the log that a restore"
+                + " applies. Default: 1h.")
+    @Nullable Duration every;
+  }
+
+  @Command(
+      description = {
+        "Copies messages, idempotency keys, groups, dead letters, retention and the access policy.",
+        "Sends only files that TARGET lacks, also after an interruption. Needs the permission"
+            + " 'backup'."
+      })
+  void create(@Mixin Target target, @Mixin Plan plan) throws IOException, InterruptedException {
+    if (plan.bytesPerSecond < MIN_BYTES_PER_SECOND) {
+      throw Failure.usage("--rate must be at least 1MiB");
+    }
+    if (plan.every != null && (!plan.follow || plan.every.compareTo(MIN_INTERVAL) < 0)) {
+      throw Failure.usage("--every needs --follow, and at least 10s");
+    }
+    try (Repository repository = target.open()) {
+      BackupRun.Result first = backUp(repository, plan);
+      if (plan.follow) {
+        follow(repository, plan, first);
+      } else {
+        conclude(repository, plan, first);
+      }
+    }
+  }
+
+  private BackupRun.Result backUp(Repository repository, Plan plan)
+      throws IOException, InterruptedException {
+    BackupNodes nodes = BackupNodes.find(parent.servers());
+    BackupRun.Result result =
+        new BackupRun(nodes, repository, plan.bytesPerSecond, parent.terminal).create(plan.follow);
+    parent.print(
+        "backup %s: %s, of which %s were sent"
+            .formatted(
+                result.time(), Quantity.size(result.bytes()), Quantity.size(result.sentBytes())),
+        Json.object(
+            "time", result.time().toString(), "bytes", result.bytes(), "sentBytes", result.sentBytes()));
+    parent.terminal.flush();
+    return result;
+  }
+
+  private void conclude(Repository repository, Plan plan, BackupRun.Result backup)
+      throws IOException, InterruptedException {
+    report(backup.log().storedUntil());
+    if (plan.keep != null) {
+      // By the cluster's clock, because this machine's may be wrong.
+      printDeleted(repository.prune(backup.time().minus(plan.keep)));
+    }
+  }
+
+  private void report(Instant until) throws InterruptedException {
+    var request = RecordBackupRequest.newBuilder().setUntilMillis(until.toEpochMilli()).build();
+    var unused =
+        parent.servers().change(AdminGrpc.getRecordBackupMethod(), request, RetryPolicy.ALWAYS);
+  }
+
+  /** Outlasts every failure. Each backup's log continues until the next backup is complete. */
+  private void follow(Repository repository, Plan plan, BackupRun.Result first)
+      throws InterruptedException {
+    Duration every = plan.every == null ? Duration.ofHours(1) : plan.every;
+    BackupRun.Result current = first;
+    long begunNanos = System.nanoTime();
+    boolean isConcluded = false;
+    while (true) {
+      try {
+        String end = current.log().end();
+        if (end != null) {
+          parent.terminal.note(
+              "warning: the log has a gap after %s: %s".formatted(current.log().storedUntil(), end));
+        }
+        if (end != null || System.nanoTime() - begunNanos >= every.toNanos()) {
+          BackupRun.Result next = backUp(repository, plan);
+          current.log().closeAfter(next.time());
+          current = next;
+          begunNanos = System.nanoTime();
+          isConcluded = false;
+        }
+        if (isConcluded) {
+          report(current.log().storedUntil());
+        } else {
+          isConcluded = true; // a prune that fails waits for the next backup
+          conclude(repository, plan, current);
+        }
+      } catch (IOException e) {
+        parent.terminal.note("warning: " + BackupException.text(e) + "; retrying");
+      } catch (Failure e) {
+        parent.terminal.note("warning: " + e.text() + "; retrying");
+      }
+      Thread.sleep(REPORT_PERIOD.toMillis());
+    }
+  }
+
+  @Command(description = "Lists the backups, and the moments that each can restore.")
+  void list(@Mixin Target target) throws IOException {
+    TextTable table = new TextTable("TIME,RESTORES UNTIL,CLUSTER,SHARDS,SIZE");
+    try (Repository repository = target.open()) {
+      for (Instant time : repository.requireTimes()) {
+        try {
+          list(repository.backup(time), table);
+        } catch (BackupException.Damaged e) {
+          parent.terminal.note("warning: " + e.getMessage());
+        }
+      }
+    }
+    if (!parent.json()) {
+      table.take().forEach(parent.terminal::line);
+    }
+  }
+
+  private void list(Backup backup, TextTable table) {
+    String cluster = backup.manifest().getCluster();
+    int shards = backup.manifest().getShardsCount();
+    long bytes = Backup.bytes(backup.manifest());
+    table.row(backup.time(), backup.until(), cluster, shards, Quantity.size(bytes));
+    if (parent.json()) {
+      parent.terminal.line(
+          Json.line(
+              Json.object(
+                  "time", backup.time().toString(),
+                  "until", backup.until().toString(),
+                  "cluster", cluster,
+                  "shards", shards,
+                  "bytes", bytes)));
+    }
+  }
+
+  @Command(
+      description = {
+        "Reads every file of every backup, and compares its checksum.",
+        "Ends with 1 if one is missing or altered."
+      })
+  int verify(@Mixin Target target) throws IOException {
+    boolean isWhole = true;
+    try (Repository repository = target.open()) {
+      Verifier verifier = new Verifier(repository);
+      for (Instant time : repository.requireTimes()) {
+        List<String> damage = verifier.damage(time);
+        isWhole &= damage.isEmpty();
+        parent.print(
+            time + (damage.isEmpty() ? " ok" : " DAMAGED\n  " + String.join("\n  ", damage)),
+            Json.object("time", time.toString(), "damage", damage));
+        parent.terminal.flush();
+      }
+    }
+    if (!isWhole) {
+      parent.terminal.note(
+          "delete the altered files, because later backups would share them; then create a backup");
+    }
+    return isWhole ? ExitCode.OK : ExitCode.REFUSED;
+  }
+
+  @Command(description = "Deletes old backups, and the files that only they have.")
+  void prune(
+      @Mixin Target target,
+      @Option(names = "--keep", required = true, paramLabel = "DURATION", description = KEEP)
+          Duration keep)
+      throws IOException {
+    try (Repository repository = target.open()) {
+      printDeleted(repository.prune(Instant.now().minus(keep)));
+    }
+  }
+
+  private void printDeleted(List<Instant> times) {
+    times.forEach(
+        time -> parent.print("deleted backup " + time, Json.object("deleted", time.toString())));
+    parent.terminal.flush();
+  }
+}

@@ -1,0 +1,117 @@
+package org.raftbroker.cli;
+
+import io.grpc.CallOptions;
+import io.grpc.MethodDescriptor;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ClientCalls;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.raftbroker.client.BrokerClientException;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.DescribeNodeRequest;
+import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Replica;
+
+/**
+ * The nodes that a backup can read, as they were at one moment. Any thread; calls block, and throw
+ * a {@link Failure}.
+ */
+record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes) {
+  /** A checkpoint waits until the store has written its memory to disk. */
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(30);
+
+  record Node(String address, NodeDescription description) {
+    String id() {
+      return description.getNodeId();
+    }
+
+    boolean has(int shard, Replica.Role role) {
+      return description.getReplicasList().stream()
+          .anyMatch(replica -> replica.getShard() == shard && replica.getRole() == role);
+    }
+  }
+
+  static BackupNodes find(Servers servers) throws InterruptedException {
+    ClusterView view = ClusterSurvey.of(servers);
+    List<Node> nodes = new ArrayList<>();
+    for (ClusterView.MemberView member : view.members()) {
+      if (member.description() != null) {
+        nodes.add(new Node(member.member().getGrpcAddress(), member.description()));
+      }
+    }
+    BackupNodes found = new BackupNodes(servers, view.cluster(), view.shards().size(), nodes);
+    // Behind a proxy or a tunnel, the members' own addresses cannot be reached.
+    for (String address : nodes.isEmpty() ? servers.addresses() : List.<String>of()) {
+      try {
+        var request = DescribeNodeRequest.getDefaultInstance();
+        nodes.add(new Node(address, found.call(address, AdminGrpc.getDescribeNodeMethod(), request)));
+      } catch (Failure down) {
+        // Another address has answered; a shard that lacks a node is reported when it is read.
+      }
+    }
+    return found;
+  }
+
+  /** Returns the nodes with a replica: the preferred one, then followers, then the leader. */
+  List<Node> of(int shard, String preferredId) {
+    List<Node> with =
+        nodes.stream()
+            .filter(n -> n.has(shard, Replica.Role.FOLLOWER) || n.has(shard, Replica.Role.LEADER))
+            .sorted(
+                Comparator.comparing((Node node) -> !node.id().equals(preferredId))
+                    .thenComparing(node -> node.has(shard, Replica.Role.LEADER)))
+            .toList();
+    if (with.isEmpty()) {
+      throw new Failure(
+          "UNAVAILABLE",
+          "REPLICA_UNAVAILABLE",
+          "no reachable node has a working replica of shard " + shard,
+          ExitCode.UNAVAILABLE);
+    }
+    return with;
+  }
+
+  /** An answer, and the node that gave it. */
+  record Answer<A>(Node node, A value) {}
+
+  /** Asks one replica of a shard after the other, while another one may do better. */
+  <Q, A> Answer<A> ask(int shard, String preferredId, MethodDescriptor<Q, A> method, Q request)
+      throws InterruptedException {
+    List<Failure> failures = new ArrayList<>();
+    for (Node node : of(shard, preferredId)) {
+      try {
+        return new Answer<>(node, call(node.address, method, request));
+      } catch (Failure e) {
+        if (e.exitCode() != ExitCode.UNAVAILABLE && e.exitCode() != ExitCode.NOT_FOUND) {
+          throw e;
+        }
+        failures.add(e);
+      }
+    }
+    // A replica that has answered knows more than one that is down.
+    throw failures.stream()
+        .filter(failure -> failure.exitCode() == ExitCode.NOT_FOUND)
+        .findFirst()
+        .orElse(failures.get(0));
+  }
+
+  <Q, A> A call(String address, MethodDescriptor<Q, A> method, Q request)
+      throws InterruptedException {
+    long millis = Math.max(MIN_TIMEOUT.toMillis(), servers.timeout().toMillis());
+    try {
+      return ClientCalls.blockingUnaryCall(
+          servers.client().channel(address),
+          method,
+          CallOptions.DEFAULT.withDeadlineAfter(millis, TimeUnit.MILLISECONDS),
+          request);
+    } catch (StatusRuntimeException e) {
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      throw Failure.of(BrokerClientException.of(e, address));
+    }
+  }
+}

@@ -1,0 +1,193 @@
+package org.raftbroker.cli;
+
+import com.google.common.util.concurrent.RateLimiter;
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Queue;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.backup.Backup;
+import org.raftbroker.backup.BackupException;
+import org.raftbroker.backup.Repository;
+import org.raftbroker.backup.Repository.Part;
+import org.raftbroker.cli.BackupNodes.Answer;
+import org.raftbroker.proto.admin.AdminGrpc;
+import org.raftbroker.proto.admin.Checkpoint;
+import org.raftbroker.proto.admin.CheckpointFile;
+import org.raftbroker.proto.admin.CreateCheckpointRequest;
+import org.raftbroker.proto.admin.DeleteCheckpointRequest;
+import org.raftbroker.proto.admin.ReadCheckpointRequest;
+import org.raftbroker.proto.backup.Manifest;
+import org.raftbroker.proto.backup.ShardFiles;
+import org.raftbroker.proto.backup.StoredFile;
+
+/**
+ * Creates one backup. The shards' checkpoints are taken one after the other, and the log brings
+ * them to the same time, so no publish has to wait. One thread.
+ */
+final class BackupRun {
+  private final BackupNodes nodes;
+  private final Repository repository;
+  private final long bytesPerSecond;
+  private final Terminal terminal;
+  private final List<Answer<Checkpoint>> checkpoints = new ArrayList<>();
+
+  /**
+   * A finished backup.
+   *
+   * @param sentBytes of its checkpoints' {@code bytes}, those that the repository lacked
+   * @param log must be closed
+   */
+  record Result(Instant time, long bytes, long sentBytes, LogCopy log) {}
+
+  private record Missing(Answer<Checkpoint> from, String file, Part part) {}
+
+  BackupRun(BackupNodes nodes, Repository repository, long bytesPerSecond, Terminal terminal) {
+    this.nodes = nodes;
+    this.repository = repository;
+    this.bytesPerSecond = bytesPerSecond;
+    this.terminal = terminal;
+  }
+
+  /** Creates the backup; with {@code follow}, its log continues to grow. */
+  Result create(boolean follow) throws IOException, InterruptedException {
+    Manifest previous = previous();
+    LogCopy log = null;
+    try {
+      Manifest manifest = takeCheckpoints(previous);
+      List<Checkpoint> taken = checkpoints.stream().map(Answer::value).toList();
+      Instant time =
+          Instant.ofEpochMilli(taken.stream().mapToLong(Checkpoint::getTimeMillis).max().orElseThrow());
+      Set<String> stored = repository.begin(time, manifest);
+      log = new LogCopy(nodes, repository, time, taken, text -> terminal.note("warning: " + text));
+      log.reachBackup();
+      if (follow) {
+        log.startFollowing(); // now, because nodes keep little of their log
+      }
+      long sentBytes = copy(missing(manifest, stored));
+      repository.finish(time, manifest);
+      Result result = new Result(time, Backup.bytes(manifest), sentBytes, log);
+      log = null;
+      return result;
+    } finally {
+      if (log != null) {
+        log.close();
+      }
+      deleteCheckpoints();
+    }
+  }
+
+  /** Returns the newest backup's manifest; null if there is none that can be read. */
+  private @Nullable Manifest previous() throws IOException {
+    NavigableSet<Instant> times = repository.times();
+    try {
+      Manifest previous = times.isEmpty() ? null : repository.backup(times.last()).manifest();
+      if (previous != null && !previous.getCluster().equals(nodes.cluster())) {
+        throw new BackupException(
+            "%s has backups of the cluster \"%s\", not of \"%s\"; give each cluster its own target"
+                .formatted(repository, previous.getCluster(), nodes.cluster()));
+      }
+      return previous;
+    } catch (BackupException.Damaged e) {
+      terminal.note("warning: " + e.getMessage());
+      return null;
+    }
+  }
+
+  private Manifest takeCheckpoints(@Nullable Manifest previous) throws InterruptedException {
+    Manifest.Builder manifest = Manifest.newBuilder().setCluster(nodes.cluster());
+    for (int shard = 0; shard < nodes.shards(); shard++) {
+      // Another replica has other files, so all of them would have to be sent.
+      String sameMember =
+          previous != null && shard < previous.getShardsCount() ? previous.getShards(shard).getMemberId() : "";
+      Answer<Checkpoint> checkpoint =
+          nodes.ask(
+              shard,
+              sameMember,
+              AdminGrpc.getCreateCheckpointMethod(),
+              CreateCheckpointRequest.newBuilder().setShard(shard).build());
+      checkpoints.add(checkpoint);
+      ShardFiles.Builder files = manifest.addShardsBuilder().setMemberId(checkpoint.node().id());
+      for (CheckpointFile file : checkpoint.value().getFilesList()) {
+        files.addFilesBuilder().setName(file.getName()).setTag(file.getTag()).setBytes(file.getBytes());
+      }
+    }
+    return manifest.build();
+  }
+
+  /** Returns the parts to copy. Shards take turns, so that no node gives up its checkpoint. */
+  private List<Missing> missing(Manifest manifest, Set<String> stored) {
+    List<Queue<Missing>> byShard = new ArrayList<>();
+    for (int shard = 0; shard < checkpoints.size(); shard++) {
+      Queue<Missing> parts = new ArrayDeque<>();
+      for (StoredFile file : manifest.getShards(shard).getFilesList()) {
+        for (Part part : Part.of(file)) {
+          if (!stored.contains(part.name())) {
+            parts.add(new Missing(checkpoints.get(shard), file.getName(), part));
+          }
+        }
+      }
+      byShard.add(parts);
+    }
+    List<Missing> inTurns = new ArrayList<>();
+    for (byShard.removeIf(Queue::isEmpty); !byShard.isEmpty(); byShard.removeIf(Queue::isEmpty)) {
+      byShard.forEach(parts -> inTurns.add(parts.remove()));
+    }
+    return inTurns;
+  }
+
+  private long copy(List<Missing> parts) throws IOException, InterruptedException {
+    long bytes = parts.stream().mapToLong(missing -> missing.part.bytes()).sum();
+    RateLimiter rate = RateLimiter.create((double) bytesPerSecond);
+    try (ProgressBar progress = new ProgressBar(terminal, bytes)) {
+      for (Missing missing : parts) {
+        ByteString content = ByteString.EMPTY;
+        while (content.size() < missing.part.bytes()) {
+          ByteString more = read(missing, missing.part.offset() + content.size());
+          content = content.concat(more);
+          progress.add(more.size());
+          rate.acquire(more.size());
+        }
+        repository.put(missing.part, content.substring(0, missing.part.bytes()));
+      }
+    }
+    return bytes;
+  }
+
+  private ByteString read(Missing missing, long offset) throws IOException, InterruptedException {
+    ReadCheckpointRequest request =
+        ReadCheckpointRequest.newBuilder()
+            .setId(missing.from.value().getId())
+            .setFile(missing.file)
+            .setOffset(offset)
+            .build();
+    ByteString content =
+        nodes
+            .call(missing.from.node().address(), AdminGrpc.getReadCheckpointMethod(), request)
+            .getContent();
+    if (content.isEmpty()) {
+      throw new BackupException(
+          "%s at %s is shorter than announced".formatted(missing.file, missing.from.node().id()));
+    }
+    return content;
+  }
+
+  private void deleteCheckpoints() throws InterruptedException {
+    for (Answer<Checkpoint> checkpoint : checkpoints) {
+      try {
+        var unused =
+            nodes.call(
+                checkpoint.node().address(),
+                AdminGrpc.getDeleteCheckpointMethod(),
+                DeleteCheckpointRequest.newBuilder().setId(checkpoint.value().getId()).build());
+      } catch (Failure unreachable) {
+        // The node deletes it by itself, at its next start or after ten minutes.
+      }
+    }
+  }
+}

@@ -1,0 +1,266 @@
+package org.raftbroker.raft.ratis;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.RaftServer;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.raft.BackupSource;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.Shards;
+import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.time.Scheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads replicas for backups, without ever holding the cluster back. A checkpoint links to files
+ * that the store would delete, so it is given up when its reader is gone or the disk is short.
+ * Checkpoints and the log have a thread each, so that a large copy does not delay the log.
+ */
+final class BackupReader implements BackupSource, AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(BackupReader.class);
+
+  private static final Duration UNREAD_LIMIT = Duration.ofMinutes(10);
+  private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);
+  private static final int MAX_CHECKPOINTS_OF_SHARD = 4;
+  private static final int READ_BYTES = 1 << 20;
+  private static final int PAGE_BYTES = 2 << 20;
+
+  /** Bounds a page of tiny entries. */
+  private static final int PAGE_ENTRIES = 10_000;
+
+  private final DataDirectory data;
+  private final List<RatisReplica> replicas;
+  private final List<ReplicatedShard> shards;
+  private final LongSupplier clockMillis;
+  private final Scheduler fileThread;
+  private final Scheduler logThread;
+
+  // By id, the least recently read first. Only touched on fileThread.
+  private final Map<String, Lease> leases = new LinkedHashMap<>();
+
+  private record Lease(RatisReplica replica, List<File> files, long readNanos) {}
+
+  private interface Step<T> {
+    T run() throws IOException;
+  }
+
+  BackupReader(
+      DataDirectory data,
+      List<RatisReplica> replicas,
+      List<ReplicatedShard> shards,
+      LongSupplier clockMillis,
+      Scheduler scheduler) {
+    this.data = data;
+    this.replicas = replicas;
+    this.shards = shards;
+    this.clockMillis = clockMillis;
+    this.fileThread = scheduler.fork("backup-files", 1);
+    this.logThread = scheduler.fork("backup-log", 1);
+  }
+
+  void start() throws IOException {
+    SnapshotDirectory.deleteTree(data.checkpoints());
+    fileThread.every(CHECK_PERIOD, CHECK_PERIOD, this::deleteUnwanted);
+  }
+
+  @Override
+  public CompletableFuture<Checkpoint> checkpoint(int shard) {
+    return caughtUp(shard).thenCompose(replica -> on(fileThread, () -> take(replica)));
+  }
+
+  private CompletableFuture<RatisReplica> caughtUp(int shard) {
+    RatisReplica replica = Shards.get(replicas, shard);
+    if (!replica.isIntact()) {
+      throw unavailable("this node has no complete replica of shard " + shard);
+    }
+    return shards.get(shard).local().readBarrier().thenApply(done -> replica);
+  }
+
+  private Checkpoint take(RatisReplica replica) throws IOException {
+    RocksShardStore store = replica.reader.store();
+    if (store == null || data.disk.isLow()) {
+      throw unavailable("this node's replica is stopped, or its disk is nearly full");
+    }
+    if (store.reader().archive().open()) {
+      throw new BrokerException(
+          Reason.BACKUP_REFUSED,
+          "with archive.enabled, the messages are in Cassandra and PostgreSQL; back up these"
+              + " databases (docs/backup.md)");
+    }
+    List<String> others =
+        leases.keySet().stream().filter(id -> leases.get(id).replica == replica).toList();
+    if (others.size() >= MAX_CHECKPOINTS_OF_SHARD) {
+      remove(others.get(0));
+    }
+    String id = UUID.randomUUID().toString();
+    Path directory = Files.createDirectories(data.checkpoints()).resolve(id);
+    leases.put(id, new Lease(replica, List.of(), System.nanoTime())); // also deleted if it fails
+    replica.logReaders.need(store.appliedIndex() + 1);
+    store.checkpoint(directory);
+    long timeMillis = Math.max(store.reader().lastTimeMillis(), clockMillis.getAsLong());
+    List<File> files = files(directory, replica.number);
+    leases.put(id, new Lease(replica, files, System.nanoTime()));
+    return new Checkpoint(
+        id, data.clusterId(), replica.stores.lastEntry(directory).index(), timeMillis, files);
+  }
+
+  /**
+   * Tags files as rsync compares them, without reading them. Their names alone would not do: the
+   * stores of other disks, and later stores of this one, use the same names for other content.
+   */
+  private List<File> files(Path checkpoint, int shard) throws IOException {
+    List<File> files = new ArrayList<>();
+    try (Stream<Path> all = Files.list(checkpoint)) {
+      for (Path file : all.sorted().toList()) {
+        String name = file.getFileName().toString();
+        long bytes = Files.size(file);
+        // A table never changes. The other files are small, and belong to one checkpoint.
+        Object version = isTable(name) ? Files.getLastModifiedTime(file) : checkpoint.getFileName();
+        String identity = List.of(data.disk(), shard, name, bytes, version).toString();
+        String tag = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8)).toString().replace("-", "");
+        files.add(new File(name, tag, bytes));
+      }
+    }
+    return files;
+  }
+
+  private static boolean isTable(String name) {
+    return name.endsWith(".sst");
+  }
+
+  @Override
+  public CompletableFuture<ByteString> read(String checkpointId, String file, long offset) {
+    return on(fileThread, () -> readNow(checkpointId, file, offset));
+  }
+
+  private ByteString readNow(String id, String name, long offset) throws IOException {
+    Lease lease = leases.get(id);
+    if (lease == null || lease.files.stream().noneMatch(file -> file.name().equals(name))) {
+      throw new BrokerException(
+          Reason.CHECKPOINT_NOT_FOUND,
+          "this node has no such checkpoint or file; it may have restarted, or needed the disk"
+              + " space; create another checkpoint");
+    }
+    leases.remove(id);
+    leases.put(id, new Lease(lease.replica, lease.files, System.nanoTime()));
+    Path file = data.checkpoints().resolve(id).resolve(name);
+    if (offset == 0 && isTable(name)) {
+      lease.replica.verify(file); // damage must not reach a backup
+    }
+    try (InputStream in = Files.newInputStream(file)) {
+      in.skipNBytes(Math.min(offset, Files.size(file)));
+      return UnsafeByteOperations.unsafeWrap(in.readNBytes(READ_BYTES));
+    }
+  }
+
+  @Override
+  public CompletableFuture<Void> delete(String checkpointId) {
+    return on(fileThread, () -> leases.containsKey(checkpointId) && remove(checkpointId))
+        .thenAccept(removed -> {});
+  }
+
+  private boolean remove(String id) throws IOException {
+    SnapshotDirectory.deleteTree(data.checkpoints().resolve(id));
+    return leases.remove(id) != null;
+  }
+
+  private void deleteUnwanted() {
+    for (Map.Entry<String, Lease> each : Map.copyOf(leases).entrySet()) {
+      boolean isUnread = System.nanoTime() - each.getValue().readNanos > UNREAD_LIMIT.toNanos();
+      try {
+        if ((isUnread || data.disk.isLow()) && remove(each.getKey())) {
+          log.atWarn()
+              .addKeyValue("shard", each.getValue().replica.number)
+              .addKeyValue("why", isUnread ? "it is not read any more" : "the disk is nearly full")
+              .log("deleted the checkpoint of an unfinished backup");
+        }
+      } catch (IOException e) {
+        log.atWarn().setCause(e).log("cannot delete a checkpoint; retrying");
+      }
+    }
+  }
+
+  @Override
+  public CompletableFuture<LogPage> log(String clusterId, int shard, long afterIndex) {
+    long askedMillis = clockMillis.getAsLong();
+    return caughtUp(shard)
+        .thenCompose(replica -> on(logThread, () -> page(clusterId, replica, afterIndex, askedMillis)));
+  }
+
+  private LogPage page(String clusterId, RatisReplica replica, long afterIndex, long askedMillis)
+      throws IOException {
+    RaftServer.Division division = replica.group.running();
+    if (division == null) {
+      throw unavailable("this node's replica has stopped");
+    }
+    long endIndex = replica.appliedIndex();
+    if (!clusterId.equals(data.clusterId()) || afterIndex > endIndex) {
+      throw dropped("the checkpoint belongs to another cluster");
+    }
+    List<EncodedEntry> entries = new ArrayList<>();
+    long index = afterIndex;
+    for (long bytes = 0; index < endIndex && bytes < PAGE_BYTES && entries.size() < PAGE_ENTRIES; ) {
+      LogEntryProto entry = division.getRaftLog().get(++index);
+      if (entry == null) {
+        throw dropped("shard %s no longer has entry %s".formatted(replica.number, index));
+      }
+      if (entry.hasStateMachineLogEntry()) {
+        entries.add(encoded(entry));
+        bytes += entry.getSerializedSize();
+      }
+    }
+    replica.logReaders.need(index + 1);
+    return new LogPage(entries, index, index == endIndex ? askedMillis : 0);
+  }
+
+  static EncodedEntry encoded(LogEntryProto entry) {
+    byte[] masked = entry.getStateMachineLogEntry().getLogData().toByteArray();
+    return new EncodedEntry(
+        entry.getTerm(), entry.getIndex(), UnsafeByteOperations.unsafeWrap(EntryMask.show(masked)));
+  }
+
+  private static <T> CompletableFuture<T> on(Scheduler thread, Step<T> step) {
+    return CompletableFuture.supplyAsync(
+        () -> {
+          try {
+            return step.run();
+          } catch (IOException | StoreException e) {
+            throw unavailable("this node cannot read its replica: " + e.getMessage());
+          }
+        },
+        thread);
+  }
+
+  private static BrokerException unavailable(String why) {
+    return new BrokerException(Reason.REPLICA_UNAVAILABLE, why + "; retry at another node");
+  }
+
+  private static BrokerException dropped(String why) {
+    return new BrokerException(Reason.LOG_DROPPED, why + "; begin with a new checkpoint");
+  }
+
+  @Override
+  public void close() {
+    fileThread.close();
+    logThread.close();
+  }
+}
