@@ -68,6 +68,19 @@ external:
   # The networks from which clients may connect.
   sourceRanges: [0.0.0.0/0]
 
+# Regular backups (docs/backup.md). To restore one, install with settings.restore.from.
+backup:
+  # s3://BUCKET/PREFIX, with the AWS_ variables in the Secret broker-backup; or /backups, with a claim. Empty: no backups.
+  target: ""
+  # A PersistentVolumeClaim of yours to mount at /backups.
+  claim: ""
+  schedule: "17 * * * *"
+  # Instead of the schedule, run all the time and also store the log, so that every moment can be restored.
+  follow: false
+  keep: 7d
+  # Most bytes of files to copy in a second.
+  rate: 32MiB
+
 # For the Prometheus operator: a PodMonitor, the alerts, and dashboards for Grafana's sidecar. Needs the Secret broker-metrics.
 monitoring:
   enabled: false

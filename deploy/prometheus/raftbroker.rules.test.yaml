@@ -366,6 +366,22 @@ tests:
               description: "Afterwards, neither clients nor other nodes can connect to it."
               runbook: "docs/operations.md#a-certificate-expires"
       - {alertname: RaftBrokerCertificateExpiring, eval_time: 15m, exp_alerts: []}
+  - name: "RaftBrokerBackupOld: until the next backup, and not without any"
+    interval: 1m
+    input_series:
+      - {series: 'broker_backup_timestamp_seconds{job="raftbroker", instance="n1:1"}', values: '60x1600 96000x60'}
+      - {series: 'broker_backup_timestamp_seconds{job="unsaved", instance="n1:1"}', values: '0x1660'}
+    alert_rule_test:
+      - {alertname: RaftBrokerBackupOld, eval_time: 25h, exp_alerts: []}
+      - alertname: RaftBrokerBackupOld
+        eval_time: 26h10m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker}
+            exp_annotations:
+              summary: "The latest backup of raftbroker is older than a day"
+              description: "The loss of all disks would lose everything since then."
+              runbook: "docs/operations.md#the-backup-is-old"
+      - {alertname: RaftBrokerBackupOld, eval_time: 27h, exp_alerts: []}
   - name: "RaftBrokerVersionSkew: two versions for hours"
     interval: 1m
     input_series:

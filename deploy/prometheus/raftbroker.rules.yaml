@@ -169,6 +169,15 @@ groups:
           summary: The certificate of {{ $labels.instance }} expires within a week
           description: Afterwards, neither clients nor other nodes can connect to it.
           runbook: docs/operations.md#a-certificate-expires
+      - alert: RaftBrokerBackupOld
+        expr: time() - max by (job) (broker_backup_timestamp_seconds > 0) > 26 * 3600
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The latest backup of {{ $labels.job }} is older than a day
+          description: The loss of all disks would lose everything since then.
+          runbook: docs/operations.md#the-backup-is-old
       - alert: RaftBrokerVersionSkew
         expr: count by (job) (count by (job, version) (broker_build_info)) > 1
         for: 2h

@@ -20,8 +20,11 @@ spec:
         - {port: grpc}
         - {port: raft}
         - {port: gossip}
-    # The pod of "helm test".
+    # The pod of "helm test", and those of backups.
     - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: raftbroker-backup
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: raftbroker-test

@@ -1,4 +1,5 @@
 {{- $replaced := omit .Values.envoy.files "limits.yaml" "global-limits.yaml" }}
+{{- $restores := dig "restore" "from" "" .Values.settings }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -150,6 +151,9 @@ spec:
           envFrom:
             # Passwords, as BROKER_ variables.
             - secretRef: {name: broker-secrets, optional: true}
+            {{- if $restores }}
+            - secretRef: {name: broker-backup, optional: true}
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
@@ -202,7 +206,13 @@ spec:
             - {name: files, mountPath: /etc/raftbroker-files, readOnly: true}
             # For the native code of RocksDB and Netty.
             - {name: tmp, mountPath: /tmp}
+            {{- if and $restores .Values.backup.claim }}
+            - {name: backups, mountPath: /backups, readOnly: true}
+            {{- end }}
       volumes:
+        {{- if and $restores .Values.backup.claim }}
+        - {name: backups, persistentVolumeClaim: {claimName: {{ quote .Values.backup.claim }}}}
+        {{- end }}
         - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
         - name: config
           downwardAPI:

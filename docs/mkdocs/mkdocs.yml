@@ -49,6 +49,8 @@ nav:
       - Installation: repository/deploy/distribution/README.md
       - security.md
       - operations.md
+      - backup.md
+      - disaster.md
       - kubernetes.md
       - monitoring.md
       - tracing.md

@@ -100,6 +100,8 @@ final class ArchitectureRulesTest {
     wrong("http", "server.http", "io.grpc.Status status;");
     wrong("console", "server.console", "org.raftbroker.raft.Shard shard;");
     wrong("tracing", "server.tracing", "org.raftbroker.raft.Shard shard;");
+    wrong("restore", "server.restore", "io.grpc.Status status;");
+    wrong("backup", "backup", "org.raftbroker.raft.Shard shard;");
     wrong(
         "onlyOnePackageKnowsOpenTelemetry", "server.grpc", "io.opentelemetry.api.trace.Span span;");
     wrong("metrics", "server.metrics", "org.raftbroker.raft.command.Entry entry;");

@@ -103,6 +103,10 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsJdbc = onlyIn("storage.postgres", "java.sql..");
 
+  @ArchTest
+  static final ArchRule backup =
+      mayKnow("backup", "org.raftbroker.proto.backup", PROTOBUF, "software.amazon.awssdk..");
+
   // --- broker-raft
 
   /** Of the stores, this package knows only values: remembered answers and adopted subjects. */
@@ -390,6 +394,10 @@ final class ArchitectureTest {
           LOGGING);
 
   @ArchTest
+  static final ArchRule restore =
+      mayKnow("server.restore", ours("backup"), "org.raftbroker.proto.backup", ours("raft"), ours("raft.placement"), ours("raft.ratis"), PROTOBUF, LOGGING);
+
+  @ArchTest
   static final ArchRule policy = mayKnow("engine.policy", "org.raftbroker.proto.admin", PROTOBUF);
 
   @ArchTest
@@ -525,6 +533,7 @@ final class ArchitectureTest {
   static final ArchRule serverConfig =
       mayKnow(
           "server.config",
+          ours("server.restore"),
           ours("server.access"),
           ours("storage.rocksdb"),
           ours("storage.cassandra"),
@@ -605,6 +614,8 @@ final class ArchitectureTest {
                       "server.transport",
                       "server.peer",
                       "server.cluster",
+                      "server.restore",
+                      "backup",
                       "engine.policy",
                       "server.access",
                       "engine.quota",

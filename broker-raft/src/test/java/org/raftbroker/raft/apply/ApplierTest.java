@@ -105,6 +105,7 @@ final class ApplierTest {
             new DeleteSubject(ORDERS),
             new MarkRemoved(ORDERS, 1),
             new Expire(1),
+            new Command.SkipIds(),
             new AdoptSubjects(new Incarnation(1, 7), List.of()),
             new OpenArchive(1),
             new MarkArchived(1),
@@ -171,6 +172,33 @@ final class ApplierTest {
         .containsExactly(ids(2), ids(3));
     assertThat(ByteString.copyFrom(store.reader().clusterMap().content()).toStringUtf8())
         .isEqualTo("d");
+  }
+
+  @Test
+  void afterARestoreAllIdsAreAboveTheTimeOfTheNextEntry() {
+    apply(1_000, append(message(ORDERS, "a"), message(ORDERS, "b")));
+    apply(0, new Command.SkipIds());
+
+    assertThat(apply(5_000, append(message(INVOICES, "x")))).isEqualTo(ids(5_000_001));
+    assertThat(store.reader().head(ORDERS)).as("until its next id").isEqualTo(2);
+    assertThat(apply(9_000, append(message(ORDERS, "c"), message(ORDERS, "d"))))
+        .isEqualTo(ids(5_000_001, 5_000_002));
+    assertThat(store.reader().isReserved(ORDERS, 3)).isTrue();
+    assertThat(store.reader().read(ORDERS, 1, 1 << 20)).hasSize(4);
+  }
+
+  @Test
+  void aGroupsBacklogDoesNotCountTheIdsThatARestoreHasSkipped() {
+    var settings = LogGroupSettings.newBuilder().addSubjects("orders").build();
+    apply(1, new ReplaceGroup("g", 0, new Group("g", settings, 1, 1, 1, 0, 0, Progress.NONE)));
+    apply(2, append(message(ORDERS, "a"), message(ORDERS, "b")));
+    apply(0, new Command.SkipIds());
+
+    apply(1_800_000_000_000L, append(message(ORDERS, "c"), message(ORDERS, "d")));
+    assertThat(Objects.requireNonNull(store.reader().group("g")).progress().backlog()).isEqualTo(4);
+
+    apply(0, new PurgeSubject(ORDERS, Long.MAX_VALUE));
+    assertThat(Objects.requireNonNull(store.reader().group("g")).progress().backlog()).isZero();
   }
 
   @Test

@@ -269,7 +269,7 @@ final class ThreeReplicas implements AutoCloseable {
       ratis.start(this);
       if (ratis.isUndecided() && IDS.contains(id) && !bootstrapped.contains(id)) {
         List<List<String>> everywhere = Collections.nCopies(shards, IDS);
-        ratis.bootstrap(new TreeMap<>(Map.of(id, id)), everywhere, this);
+        ratis.bootstrap(new TreeMap<>(Map.of(id, id)), everywhere, "", this);
         bootstrapped.add(id);
       } else if (ratis.isUndecided()) {
         ratis.join();

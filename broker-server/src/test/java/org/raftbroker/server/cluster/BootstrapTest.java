@@ -108,6 +108,6 @@ class BootstrapTest {
   }
 
   private static Begin begin(Map<String, String> disks) {
-    return new Begin(new TreeMap<>(disks));
+    return new Begin(new TreeMap<>(disks), "");
   }
 }

@@ -1,0 +1,180 @@
+package org.raftbroker.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.backup.Backup.Segment;
+import org.raftbroker.backup.Repository.Part;
+import org.raftbroker.proto.backup.LogSegment;
+import org.raftbroker.proto.backup.Manifest;
+import org.raftbroker.proto.backup.ShardFiles;
+import org.raftbroker.proto.backup.StoredFile;
+
+final class RepositoryTest {
+  @TempDir Path directory;
+  private Repository repository;
+
+  @BeforeEach
+  void open() throws IOException {
+    repository = Repository.at(directory.toString());
+  }
+
+  @Test
+  void aMomentIsRestoredFromTheLastBackupBeforeIt() throws IOException {
+    finished(10, 25, "a");
+    finished(20, 30, "a");
+    finished(40, 40, "a");
+
+    assertThat(repository.point(at(15))).isEqualTo(new RestorePoint(at(10), at(15)));
+    assertThat(repository.point(at(22))).isEqualTo(new RestorePoint(at(20), at(22)));
+    assertThat(repository.point(null)).isEqualTo(new RestorePoint(at(40), at(40)));
+    assertThatThrownBy(() -> repository.point(at(5))).hasMessageEndingWith("earliest is " + at(10));
+    assertThatThrownBy(() -> repository.point(at(35)))
+        .hasMessageEndingWith("nearest is " + at(30) + " or " + at(40));
+  }
+
+  @Test
+  void anInterruptedBackupIsInvisibleButItsFilesAreNotSentAgain() throws IOException {
+    finished(10, 10, "a");
+    unfinished(20, 20, "a", "b");
+
+    assertThat(repository.times()).containsExactly(at(10));
+    assertThat(repository.begin(at(30), manifest("b"))).containsExactly("a.0", "b.0");
+  }
+
+  @Test
+  void pruningKeepsWhatRestoresThePeriodAndWhatIsInProgress() throws IOException {
+    unfinished(5, 5, "f");
+    finished(10, 20, "a", "b");
+    finished(20, 30, "b", "c");
+    finished(30, 30, "d");
+    unfinished(40, 40, "e");
+
+    assertThat(repository.prune(at(25))).containsExactly(at(10));
+
+    assertThat(names("files")).containsExactly("b.0", "c.0", "d.0", "e.0");
+    assertThat(names("logs")).hasSize(3);
+    assertThat(names("unfinished")).hasSize(1);
+    assertThat(new Verifier(repository).damage(at(20))).isEmpty();
+  }
+
+  @Test
+  void pruningNeverDeletesTheNewestBackup() throws IOException {
+    finished(10, 10, "a");
+    finished(20, 20, "b");
+
+    assertThat(repository.prune(at(1_000))).containsExactly(at(10));
+    assertThat(repository.prune(at(1_000))).isEmpty();
+    assertThat(names("files")).containsExactly("b.0");
+  }
+
+  @Test
+  void aBackupThatHasLostAFileIsNotFinished() throws IOException {
+    Manifest manifest = unfinished(10, 10, "a");
+    Files.delete(directory.resolve("files/a.0"));
+
+    assertThatThrownBy(() -> repository.finish(at(10), manifest))
+        .hasMessageContaining("were deleted");
+  }
+
+  @Test
+  void aFlippedBitIsFoundInEveryByteOfEveryFile() throws IOException {
+    finished(10, 12, "a");
+
+    for (Path file : files()) {
+      byte[] written = Files.readAllBytes(file);
+      for (int at = 0; at < written.length; at++) {
+        byte[] altered = written.clone();
+        altered[at] ^= 1;
+        Files.write(file, altered);
+        assertThat(new Verifier(repository).damage(at(10)))
+            .singleElement()
+            .asString()
+            .contains(file.getFileName().toString(), "is not what was written");
+      }
+      Files.write(file, written);
+    }
+  }
+
+  @Test
+  void aFileUnderAnotherNameIsDamage() throws IOException {
+    finished(10, 10, "a", "b");
+    Files.write(directory.resolve("files/a.0"), Files.readAllBytes(directory.resolve("files/b.0")));
+
+    assertThat(new Verifier(repository).damage(at(10))).hasSize(1);
+  }
+
+  @Test
+  void aMissingSegmentLeavesOnlyTheMomentsBeforeIt() throws IOException {
+    finished(10, 13, "a");
+    Files.delete(
+        files().stream().filter(file -> file.toString().contains("0000000002-")).findAny().orElseThrow());
+    Backup backup = repository.backup(at(10));
+
+    assertThat(backup.logUntil(at(11))).hasSize(2);
+    assertThat(new Verifier(repository).damage(at(10)))
+        .singleElement()
+        .asString()
+        .endsWith("is missing; it restores only until " + at(11));
+  }
+
+  @Test
+  void aLargeFileHasSeveralParts() {
+    StoredFile file = StoredFile.newBuilder().setTag("a").setBytes((8 << 20) + 1).build();
+
+    assertThat(Part.of(file))
+        .containsExactly(new Part("a.0", 0, 8 << 20), new Part("a.1", 8 << 20, 1));
+  }
+
+  @Test
+  void anUnknownKindOfPlaceIsNotTakenForADirectory() {
+    assertThatThrownBy(() -> Repository.at("gs://bucket")).hasMessageContaining("s3://BUCKET");
+  }
+
+  private void finished(int second, int until, String... tags) throws IOException {
+    repository.finish(at(second), unfinished(second, until, tags));
+  }
+
+  /** Writes a backup with one segment for each second. */
+  private Manifest unfinished(int second, int until, String... tags) throws IOException {
+    Manifest manifest = manifest(tags);
+    var unused = repository.begin(at(second), manifest);
+    for (String tag : tags) {
+      repository.put(new Part(tag + ".0", 0, 1), ByteString.copyFromUtf8(tag));
+    }
+    for (int i = second; i <= until; i++) {
+      repository.put(at(second), new Segment(i - second, at(i)), LogSegment.getDefaultInstance());
+    }
+    return manifest;
+  }
+
+  private static Manifest manifest(String... tags) {
+    ShardFiles.Builder shard = ShardFiles.newBuilder();
+    Stream.of(tags).forEach(tag -> shard.addFilesBuilder().setName(tag).setTag(tag).setBytes(1));
+    return Manifest.newBuilder().addShards(shard).build();
+  }
+
+  private static Instant at(int second) {
+    return Instant.ofEpochSecond(second);
+  }
+
+  private List<String> names(String folder) throws IOException {
+    return List.copyOf(new DirectoryStore(directory).list(folder));
+  }
+
+  private List<Path> files() throws IOException {
+    try (Stream<Path> all = Files.walk(directory)) {
+      return all.filter(Files::isRegularFile).toList();
+    }
+  }
+}

@@ -1,0 +1,85 @@
+{{- define "raftbroker.backupPod" -}}
+metadata:
+  labels:
+    app.kubernetes.io/name: raftbroker-backup
+spec:
+  restartPolicy: {{ ternary "Always" "Never" .Values.backup.follow }}
+  serviceAccountName: broker
+  automountServiceAccountToken: false
+  enableServiceLinks: false
+  {{- include "raftbroker.podSecurity" . | nindent 2 }}
+  {{- include "raftbroker.placement" . | nindent 2 }}
+  containers:
+    - name: backup
+      {{- include "raftbroker.image" . | nindent 6 }}
+      command:
+        - brokerctl
+        - --server=broker-0.broker-peers:9091,broker-1.broker-peers:9091,broker-2.broker-peers:9091
+        - backup
+        - create
+        - {{ quote .Values.backup.target }}
+        - --keep={{ .Values.backup.keep }}
+        - --rate={{ .Values.backup.rate }}
+        {{- if .Values.backup.follow }}
+        - --follow
+        {{- end }}
+      envFrom:
+        - secretRef: {name: broker-backup, optional: true}
+      env:
+        {{- include "raftbroker.brokerctl" . | nindent 8 }}
+      resources:
+        requests: {cpu: 100m, memory: 512Mi}
+        limits: {memory: 512Mi}
+      {{- include "raftbroker.containerSecurity" . | nindent 6 }}
+      volumeMounts:
+        - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
+        - {name: tmp, mountPath: /tmp}
+        {{- if .Values.backup.claim }}
+        - {name: backups, mountPath: /backups}
+        {{- end }}
+  volumes:
+    - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
+    - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
+    {{- with .Values.backup.claim }}
+    - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+    {{- end }}
+{{- end }}
+
+{{- if .Values.backup.target }}
+{{- if not (or (hasPrefix "s3://" .Values.backup.target) (and .Values.backup.claim (hasPrefix "/backups" .Values.backup.target))) }}
+{{- fail "backup.target must be s3://BUCKET/PREFIX, or /backups together with backup.claim" }}
+{{- end }}
+{{- if .Values.backup.follow }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: broker-backup
+  labels:
+    {{- include "raftbroker.labels" . | nindent 4 }}
+spec:
+  replicas: 1
+  # Only one machine may be able to mount the volume.
+  strategy: {type: Recreate}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raftbroker-backup
+  template:
+    {{- include "raftbroker.backupPod" . | nindent 4 }}
+{{- else }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: broker-backup
+  labels:
+    {{- include "raftbroker.labels" . | nindent 4 }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # Each attempt continues where the last one stopped.
+      backoffLimit: 3
+      template:
+        {{- include "raftbroker.backupPod" . | nindent 8 }}
+{{- end }}
+{{- end }}
