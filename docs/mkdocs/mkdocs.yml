@@ -49,6 +49,7 @@ nav:
       - Installation: repository/deploy/distribution/README.md
       - security.md
       - operations.md
+      - Upgrade: upgrade.md
       - backup.md
       - disaster.md
       - kubernetes.md
@@ -61,6 +62,7 @@ nav:
       - configuration.md
       - errors.md
       - limits.md
+      - compatibility.md
       - repository/CHANGELOG.md
   - Explanation:
       - concepts.md

@@ -60,7 +60,7 @@ import org.raftbroker.tls.NodeCredentials;
  */
 public final class TestNode implements AutoCloseable {
   public static final PeerCredentials CREDENTIALS =
-      new PeerCredentials(new NodeCredentials("test", "n1", null), "for tests");
+      new PeerCredentials(new NodeCredentials("test", "n1", null), 1, false);
 
   private static final int SHARDS = 3;
 
@@ -176,7 +176,7 @@ public final class TestNode implements AutoCloseable {
                 membership,
                 shards,
                 new ClusterAdmin(map, editor),
-                new AccessAdmin(policy, peers),
+                new AccessAdmin(policy, peers), new BackupAdmin(new NoReplicas(), editor, clock),
                 groups,
                 new RetentionPolicies(id, shards, leaders::ask, scheduler),
                 quotas,
