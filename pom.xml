@@ -536,6 +536,7 @@
                 <dependency>io.zonky.test.postgres:*</dependency>
                 <dependency>org.flywaydb:flyway-database-postgresql</dependency>
                 <dependency>org.postgresql:postgresql</dependency>
+                <dependency>software.amazon.awssdk:sts</dependency>
                 <dependency>ch.qos.logback:logback-classic</dependency>
                 <dependency>io.grpc:grpc-netty</dependency>
                 <dependency>io.opentelemetry:opentelemetry-exporter-sender-jdk</dependency>

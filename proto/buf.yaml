@@ -42,6 +42,7 @@ breaking:
     - FILE
   ignore:
     # For formats that only nodes read, only the bytes must stay readable. proto/validate checks these files with buf's WIRE rules.
+    - src/main/proto/backup.proto
     - src/main/proto/cluster.proto
     - src/main/proto/log.proto
     - src/main/proto/peer.proto

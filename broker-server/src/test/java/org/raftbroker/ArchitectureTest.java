@@ -395,7 +395,15 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule restore =
-      mayKnow("server.restore", ours("backup"), "org.raftbroker.proto.backup", ours("raft"), ours("raft.placement"), ours("raft.ratis"), PROTOBUF, LOGGING);
+      mayKnow(
+          "server.restore",
+          ours("backup"),
+          "org.raftbroker.proto.backup",
+          ours("raft"),
+          ours("raft.placement"),
+          ours("raft.ratis"),
+          PROTOBUF,
+          LOGGING);
 
   @ArchTest
   static final ArchRule policy = mayKnow("engine.policy", "org.raftbroker.proto.admin", PROTOBUF);

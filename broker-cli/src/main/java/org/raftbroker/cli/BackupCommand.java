@@ -114,7 +114,12 @@ final class BackupCommand {
             .formatted(
                 result.time(), Quantity.size(result.bytes()), Quantity.size(result.sentBytes())),
         Json.object(
-            "time", result.time().toString(), "bytes", result.bytes(), "sentBytes", result.sentBytes()));
+            "time",
+            result.time().toString(),
+            "bytes",
+            result.bytes(),
+            "sentBytes",
+            result.sentBytes()));
     parent.terminal.flush();
     return result;
   }
@@ -146,7 +151,8 @@ final class BackupCommand {
         String end = current.log().end();
         if (end != null) {
           parent.terminal.note(
-              "warning: the log has a gap after %s: %s".formatted(current.log().storedUntil(), end));
+              "warning: the log has a gap after %s: %s"
+                  .formatted(current.log().storedUntil(), end));
         }
         if (end != null || System.nanoTime() - begunNanos >= every.toNanos()) {
           BackupRun.Result next = backUp(repository, plan);

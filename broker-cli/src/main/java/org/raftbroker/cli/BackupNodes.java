@@ -47,7 +47,8 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
     for (String address : nodes.isEmpty() ? servers.addresses() : List.<String>of()) {
       try {
         var request = DescribeNodeRequest.getDefaultInstance();
-        nodes.add(new Node(address, found.call(address, AdminGrpc.getDescribeNodeMethod(), request)));
+        nodes.add(
+            new Node(address, found.call(address, AdminGrpc.getDescribeNodeMethod(), request)));
       } catch (Failure down) {
         // Another address has answered; a shard that lacks a node is reported when it is read.
       }

@@ -62,7 +62,8 @@ final class BackupRun {
       Manifest manifest = takeCheckpoints(previous);
       List<Checkpoint> taken = checkpoints.stream().map(Answer::value).toList();
       Instant time =
-          Instant.ofEpochMilli(taken.stream().mapToLong(Checkpoint::getTimeMillis).max().orElseThrow());
+          Instant.ofEpochMilli(
+              taken.stream().mapToLong(Checkpoint::getTimeMillis).max().orElseThrow());
       Set<String> stored = repository.begin(time, manifest);
       log = new LogCopy(nodes, repository, time, taken, text -> terminal.note("warning: " + text));
       log.reachBackup();
@@ -104,7 +105,9 @@ final class BackupRun {
     for (int shard = 0; shard < nodes.shards(); shard++) {
       // Another replica has other files, so all of them would have to be sent.
       String sameMember =
-          previous != null && shard < previous.getShardsCount() ? previous.getShards(shard).getMemberId() : "";
+          previous != null && shard < previous.getShardsCount()
+              ? previous.getShards(shard).getMemberId()
+              : "";
       Answer<Checkpoint> checkpoint =
           nodes.ask(
               shard,
@@ -114,7 +117,11 @@ final class BackupRun {
       checkpoints.add(checkpoint);
       ShardFiles.Builder files = manifest.addShardsBuilder().setMemberId(checkpoint.node().id());
       for (CheckpointFile file : checkpoint.value().getFilesList()) {
-        files.addFilesBuilder().setName(file.getName()).setTag(file.getTag()).setBytes(file.getBytes());
+        files
+            .addFilesBuilder()
+            .setName(file.getName())
+            .setTag(file.getTag())
+            .setBytes(file.getBytes());
       }
     }
     return manifest.build();

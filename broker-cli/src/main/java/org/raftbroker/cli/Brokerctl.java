@@ -17,6 +17,7 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.backup.BackupException;
 import org.raftbroker.bench.BenchException;
 import org.raftbroker.bench.PublishMode;
 import org.raftbroker.client.BrokerClientException;
@@ -31,7 +32,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.ScopeType;
-import org.raftbroker.backup.BackupException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The command-line tool. It parses the arguments, runs a command and ends with its exit code. */
@@ -308,7 +308,10 @@ public final class Brokerctl {
       return failure.exitCode();
     }
     if (e instanceof IOException io) {
-      terminal.note("error: " + (io instanceof BackupException ? "BACKUP " : "IO ") + BackupException.text(io));
+      terminal.note(
+          "error: "
+              + (io instanceof BackupException ? "BACKUP " : "IO ")
+              + BackupException.text(io));
       return ExitCode.REFUSED;
     }
     if (e instanceof BenchException) {

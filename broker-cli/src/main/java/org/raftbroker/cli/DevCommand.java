@@ -30,7 +30,8 @@ final class DevCommand {
   /** The launcher of brokerctl sets it to the launcher of the server. */
   private static final String LAUNCHER_PROPERTY = "raftbroker.server";
 
-  private static final String ALL_ACTIONS = "publish,subscribe,fetch,reserve,broadcast,administer,backup";
+  private static final String ALL_ACTIONS =
+      "publish,subscribe,fetch,reserve,broadcast,administer,backup";
 
   @ParentCommand Brokerctl parent;
 
@@ -69,16 +70,24 @@ final class DevCommand {
       @Option(
               names = "--until",
               paramLabel = "TIME",
-              description = "With --restore: the moment to restore, as " + StartAtConverter.TIMES + ". Default: the latest.")
+              description =
+                  "With --restore: the moment to restore, as "
+                      + StartAtConverter.TIMES
+                      + ". Default: the latest.")
           @Nullable String until)
       throws InterruptedException {
     try {
       Path launcher = launcher();
       LocalCluster cluster = new LocalCluster(directory);
       DevRestore restore = DevRestore.of(cluster, backups, until);
-      configure(cluster, secure, restore.shards(), restore.section() + (settings == null ? "" : read(settings)));
+      configure(
+          cluster,
+          secure,
+          restore.shards(),
+          restore.section() + (settings == null ? "" : read(settings)));
       List<LocalNode> started =
-          cluster.start(launcher, recover ? List.of("--recover-from-archive") : List.of(), restore.time());
+          cluster.start(
+              launcher, recover ? List.of("--recover-from-archive") : List.of(), restore.time());
       parent.terminal.note(
           started.isEmpty()
               ? "the cluster runs already"
@@ -116,7 +125,8 @@ final class DevCommand {
     return Path.of(launcher);
   }
 
-  private void configure(LocalCluster cluster, boolean secure, int shards, String sections) throws IOException {
+  private void configure(LocalCluster cluster, boolean secure, int shards, String sections)
+      throws IOException {
     if (secure && cluster.exists() && !cluster.isSecured()) {
       throw Failure.usage(
           directory + " has a cluster without security; delete it with 'dev down --delete'");

@@ -41,10 +41,12 @@ record DevRestore(int shards, String section, Duration time) {
       if (!damage.isEmpty()) {
         throw new BackupException(damage.get(0) + "; see 'brokerctl backup verify'");
       }
-      String from = backups.startsWith("s3:") ? backups : Path.of(backups).toAbsolutePath().toString();
+      String from =
+          backups.startsWith("s3:") ? backups : Path.of(backups).toAbsolutePath().toString();
       return new DevRestore(
           backup.manifest().getShardsCount(),
-          "restore:\n  from: '%s'\n  until: '%s'\n".formatted(from.replace("'", "''"), point.until()),
+          "restore:\n  from: '%s'\n  until: '%s'\n"
+              .formatted(from.replace("'", "''"), point.until()),
           Duration.ofHours(6));
     } catch (IOException e) {
       throw new Failure("BACKUP", "", BackupException.text(e), ExitCode.REFUSED);

@@ -2,7 +2,9 @@ package org.raftbroker.cli;
 
 import java.time.Duration;
 
-/** Shows on standard error how far a copy is: as a bar for a person, else as a line now and then. */
+/**
+ * Shows on standard error how far a copy is: as a bar for a person, else as a line now and then.
+ */
 final class ProgressBar implements AutoCloseable {
   private static final int WIDTH = 30;
 
@@ -28,7 +30,9 @@ final class ProgressBar implements AutoCloseable {
     String text = Quantity.size(bytes) + " of " + Quantity.size(totalBytes);
     if (terminal.interactive()) {
       int done = (int) (WIDTH * bytes / totalBytes);
-      terminal.err().print("\r[%s%s] %s\033[K".formatted("#".repeat(done), " ".repeat(WIDTH - done), text));
+      terminal
+          .err()
+          .print("\r[%s%s] %s\033[K".formatted("#".repeat(done), " ".repeat(WIDTH - done), text));
       isDrawn = true;
     } else {
       terminal.note("sent " + text);

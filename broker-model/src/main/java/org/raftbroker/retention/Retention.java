@@ -24,7 +24,11 @@ import org.raftbroker.proto.log.LogRetention;
  *     {@link #UNDECIDED} between a restore and the next entry
  */
 public record Retention(
-    long version, List<RetentionPolicy> policies, long changedAtMillis, Map<String, Long> floors, long restoreFloor) {
+    long version,
+    List<RetentionPolicy> policies,
+    long changedAtMillis,
+    Map<String, Long> floors,
+    long restoreFloor) {
 
   public static final Retention NONE = new Retention(0, List.of(), 0, Map.of(), 0);
 
@@ -54,7 +58,10 @@ public record Retention(
     return policy == null ? own : own.orElse(policy.limits());
   }
 
-  /** Returns an id that is at least as high as any that a subject had before it was forgotten, or lost by a restore. */
+  /**
+   * Returns an id that is at least as high as any that a subject had before it was forgotten, or
+   * lost by a restore.
+   */
   public long floor(Subject subject) {
     long floor = Math.max(0, restoreFloor);
     for (Map.Entry<String, Long> each : floors.entrySet()) {
@@ -109,7 +116,7 @@ public record Retention(
         raised.size() <= 2 * MAX_POLICIES
             ? raised
             : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())),
- restoreFloor);
+        restoreFloor);
   }
 
   public LogRetention toProto() {
@@ -117,7 +124,8 @@ public record Retention(
         .setVersion(version)
         .addAllPolicies(policies.stream().map(RetentionPolicy::toProto).toList())
         .setChangedAtMillis(changedAtMillis)
-        .putAllFloors(floors).setRestoreFloor(restoreFloor)
+        .putAllFloors(floors)
+        .setRestoreFloor(restoreFloor)
         .build();
   }
 
@@ -126,6 +134,7 @@ public record Retention(
         proto.getVersion(),
         proto.getPoliciesList().stream().map(RetentionPolicy::of).toList(),
         proto.getChangedAtMillis(),
-        proto.getFloorsMap(), proto.getRestoreFloor());
+        proto.getFloorsMap(),
+        proto.getRestoreFloor());
   }
 }

@@ -40,6 +40,7 @@ import org.raftbroker.server.console.Console;
 import org.raftbroker.server.console.OwnNode;
 import org.raftbroker.server.grpc.AccessAdmin;
 import org.raftbroker.server.grpc.AdminService;
+import org.raftbroker.server.grpc.BackupAdmin;
 import org.raftbroker.server.grpc.BrokerService;
 import org.raftbroker.server.grpc.ClusterAdmin;
 import org.raftbroker.server.grpc.GrpcServer;
@@ -70,7 +71,6 @@ import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
-import org.raftbroker.server.grpc.BackupAdmin;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -160,7 +160,8 @@ public final class BrokerNode {
             budget.logBytes(cluster.shards()),
             budget.mergeBytes());
     ForceNewCluster.survivor(config)
-        .beginIfRequested(data, stores, self.id(), earlier -> ControlPlane.aloneIn(earlier, config));
+        .beginIfRequested(
+            data, stores, self.id(), earlier -> ControlPlane.aloneIn(earlier, config));
     sharedStorage = archived ? new SharedStorage(config) : null;
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =

@@ -2,6 +2,7 @@ package org.raftbroker.server;
 
 import java.io.IOException;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
@@ -25,11 +26,10 @@ import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.peer.PeerConnections;
+import org.raftbroker.server.restore.Restore;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
-import org.raftbroker.server.restore.Restore;
-import java.util.List;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -181,7 +181,8 @@ final class ControlPlane implements AutoCloseable {
       }
 
       @Override
-      public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint) throws IOException {
+      public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint)
+          throws IOException {
         if (!restorePoint.isEmpty()) {
           restore.stage(restorePoint);
         }
@@ -213,7 +214,9 @@ final class ControlPlane implements AutoCloseable {
   }
 
   void start(Scheduler upkeep) {
-    if (!config.restore().from().isEmpty() && !ratis.isUndecided() && ratis.restorePoint().isEmpty()) {
+    if (!config.restore().from().isEmpty()
+        && !ratis.isUndecided()
+        && ratis.restorePoint().isEmpty()) {
       log.atWarn().log("restore.from has no effect, because this disk belongs to a cluster");
     }
     follower.start();

@@ -86,7 +86,9 @@ public final class Main implements Callable<Integer> {
           "After the loss of most disks: say what a new cluster of this node alone would lose, and exit. The node may be running.")
   private boolean forceNewCluster;
 
-  @Option(names = "--yes", description = "Accept that loss. The node's next start begins the new cluster.")
+  @Option(
+      names = "--yes",
+      description = "Accept that loss. The node's next start begins the new cluster.")
   private boolean yes;
 
   @ArgGroup(exclusive = false, heading = "%nFor development:%n")

@@ -98,7 +98,8 @@ public final class Policy {
       for (Grant grant : grantsByName.getOrDefault(name, List.of())) {
         boolean fits =
             grant.action == action
-                || (action == Action.MONITOR && (grant.action == Action.ADMINISTER || grant.action == Action.BACKUP));
+                || (action == Action.MONITOR
+                    && (grant.action == Action.ADMINISTER || grant.action == Action.BACKUP));
         if (fits && grant.subjects.covers(subjects)) {
           return true;
         }

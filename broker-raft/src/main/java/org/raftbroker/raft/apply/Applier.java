@@ -27,7 +27,6 @@ import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.Expire;
-import org.raftbroker.raft.command.Command.SkipIds;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
@@ -38,6 +37,7 @@ import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
+import org.raftbroker.raft.command.Command.SkipIds;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -304,7 +304,13 @@ public final class Applier {
     if (replace.version() <= retention.version()) {
       return NOT_DONE;
     }
-    retention = new Retention(replace.version(), replace.policies(), nowMillis, retention.floors(), retention.restoreFloor());
+    retention =
+        new Retention(
+            replace.version(),
+            replace.policies(),
+            nowMillis,
+            retention.floors(),
+            retention.restoreFloor());
     return answer(1);
   }
 

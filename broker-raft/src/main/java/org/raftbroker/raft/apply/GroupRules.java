@@ -114,8 +114,7 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
       return result;
     }
     edits.put(group, subject, cursor);
-    long left =
-(step.kind() == Step.Kind.RESEND ? subjects.state(subject) : state).backlog(cursor);
+    long left = (step.kind() == Step.Kind.RESEND ? subjects.state(subject) : state).backlog(cursor);
     GroupEdits.Counts counts = edits.counts(group);
     counts.backlog += left - backlog;
     counts.stoppedSubjects += (cursor.isStopped() ? 1 : 0) - (wasStopped ? 1 : 0);

@@ -49,7 +49,8 @@ public record ClusterMap(
         Collections.nCopies(shards, List.of()),
         ByteString.EMPTY,
         "",
-        Levels.ofNewCluster(), 0,
+        Levels.ofNewCluster(),
+        0,
         UnknownFields.NONE);
   }
 
@@ -99,12 +100,14 @@ public record ClusterMap(
   /** Another common level resets the timer of an upgrade: each level gets the whole time. */
   private ClusterMap withMembers(SortedMap<String, ClusterMember> changed) {
     ClusterMap map =
-        new ClusterMap(replicas, paused, changed, placements, accessPolicy, id, levels, backupMillis, unknown);
+        new ClusterMap(
+            replicas, paused, changed, placements, accessPolicy, id, levels, backupMillis, unknown);
     return map.commonLevel() == commonLevel() ? map : map.withLevels(levels.withTimer(0, 0));
   }
 
   public ClusterMap withPaused(boolean now) {
-    return new ClusterMap(replicas, now, members, placements, accessPolicy, id, levels, backupMillis, unknown);
+    return new ClusterMap(
+        replicas, now, members, placements, accessPolicy, id, levels, backupMillis, unknown);
   }
 
   public ClusterMap withPlacement(int shard, List<String> placement) {
@@ -114,16 +117,26 @@ public record ClusterMap(
   }
 
   public ClusterMap withPlacements(List<List<String>> all) {
-    return new ClusterMap(replicas, paused, members, all, accessPolicy, id, levels, backupMillis, unknown);
+    return new ClusterMap(
+        replicas, paused, members, all, accessPolicy, id, levels, backupMillis, unknown);
   }
 
   public ClusterMap withAccessPolicy(ByteString changed) {
-    return new ClusterMap(replicas, paused, members, placements, changed, id, levels, backupMillis, unknown);
+    return new ClusterMap(
+        replicas, paused, members, placements, changed, id, levels, backupMillis, unknown);
   }
 
   public ClusterMap withId(String clusterId) {
     return new ClusterMap(
-        replicas, paused, members, placements, accessPolicy, clusterId, levels, backupMillis, unknown);
+        replicas,
+        paused,
+        members,
+        placements,
+        accessPolicy,
+        clusterId,
+        levels,
+        backupMillis,
+        unknown);
   }
 
   public ClusterMap withLevels(Levels changed) {
@@ -132,6 +145,7 @@ public record ClusterMap(
   }
 
   public ClusterMap withBackupMillis(long millis) {
-    return new ClusterMap(replicas, paused, members, placements, accessPolicy, id, levels, millis, unknown);
+    return new ClusterMap(
+        replicas, paused, members, placements, accessPolicy, id, levels, millis, unknown);
   }
 }

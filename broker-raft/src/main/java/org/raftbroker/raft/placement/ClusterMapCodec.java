@@ -31,7 +31,8 @@ public final class ClusterMapCodec {
             .setReplicas(map.replicas())
             .setPaused(map.paused())
             .setAccessPolicy(map.accessPolicy())
-            .setClusterId(map.id()).setBackupMillis(map.backupMillis())
+            .setClusterId(map.id())
+            .setBackupMillis(map.backupMillis())
             .setLevel(map.levels().level())
             .setTargetLevel(map.levels().target())
             .setSupportedSinceMillis(map.levels().supportedSinceMillis())
@@ -91,7 +92,8 @@ public final class ClusterMapCodec {
             proto.getTargetLevel(),
             proto.getSupportedSinceMillis(),
             proto.getFinalizeAtMillis()),
-proto.getBackupMillis(), UnknownFields.of(proto));
+        proto.getBackupMillis(),
+        UnknownFields.of(proto));
   }
 
   private static ClusterMember.State fromProto(

@@ -107,7 +107,10 @@ final class BackupReader implements BackupSource, AutoCloseable {
               + " databases (docs/backup.md)");
     }
     List<String> others =
-        leases.keySet().stream().filter(id -> leases.get(id).replica == replica).toList();
+        leases.entrySet().stream()
+            .filter(each -> each.getValue().replica.number == replica.number)
+            .map(Map.Entry::getKey)
+            .toList();
     if (others.size() >= MAX_CHECKPOINTS_OF_SHARD) {
       remove(others.get(0));
     }
@@ -203,7 +206,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
   public CompletableFuture<LogPage> log(String clusterId, int shard, long afterIndex) {
     long askedMillis = clockMillis.getAsLong();
     return caughtUp(shard)
-        .thenCompose(replica -> on(logThread, () -> page(clusterId, replica, afterIndex, askedMillis)));
+        .thenCompose(
+            replica -> on(logThread, () -> page(clusterId, replica, afterIndex, askedMillis)));
   }
 
   private LogPage page(String clusterId, RatisReplica replica, long afterIndex, long askedMillis)
@@ -218,7 +222,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     }
     List<EncodedEntry> entries = new ArrayList<>();
     long index = afterIndex;
-    for (long bytes = 0; index < endIndex && bytes < PAGE_BYTES && entries.size() < PAGE_ENTRIES; ) {
+    for (long bytes = 0;
+        index < endIndex && bytes < PAGE_BYTES && entries.size() < PAGE_ENTRIES; ) {
       LogEntryProto entry = division.getRaftLog().get(++index);
       if (entry == null) {
         throw dropped("shard %s no longer has entry %s".formatted(replica.number, index));

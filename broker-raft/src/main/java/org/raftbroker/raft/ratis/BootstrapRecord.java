@@ -5,14 +5,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.stream.Collectors;
-import java.util.Map;
-import java.util.UUID;
 import org.raftbroker.message.FeatureLevel;
 
 /**
@@ -124,7 +124,9 @@ final class BootstrapRecord {
    * @param firstVotersByShard only those shards that have a replica here
    */
   synchronized void bootstrap(
-      SortedMap<String, String> disks, SortedMap<Integer, List<String>> firstVotersByShard, String restored)
+      SortedMap<String, String> disks,
+      SortedMap<Integer, List<String>> firstVotersByShard,
+      String restored)
       throws IOException {
     restorePoint = restored;
     firstDisks = new TreeMap<>(disks);

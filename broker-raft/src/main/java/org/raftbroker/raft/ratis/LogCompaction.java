@@ -149,7 +149,8 @@ final class LogCompaction {
 
   /**
    * Returns the first entry to keep. Some stay for followers that return: a limited number, of at
-   * most a quarter of the bytes between two snapshots, and no more than the snapshot itself has. For a backup that follows the log, only that quarter is the limit.
+   * most a quarter of the bytes between two snapshots, and no more than the snapshot itself has.
+   * For a backup that follows the log, only that quarter is the limit.
    */
   private long firstKept(long snapshotIndex) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());

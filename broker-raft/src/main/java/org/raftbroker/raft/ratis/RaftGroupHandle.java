@@ -63,9 +63,8 @@ final class RaftGroupHandle {
 
   /** Returns a group's id, which is the same on every node and never changes. */
   static RaftGroupId id(String cluster, int shard) {
-    return
-        RaftGroupId.valueOf(
-            UUID.nameUUIDFromBytes(("raftbroker/" + cluster + "/" + shard).getBytes(UTF_8)));
+    return RaftGroupId.valueOf(
+        UUID.nameUUIDFromBytes(("raftbroker/" + cluster + "/" + shard).getBytes(UTF_8)));
   }
 
   /** Starts this node's part in the group; without voters, it learns them from the leader. */

@@ -2,6 +2,8 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -30,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.BackupSource;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.GroupCommitConfig;
@@ -44,9 +47,6 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import org.raftbroker.raft.BackupSource;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -289,7 +289,10 @@ public final class RatisNode implements AutoCloseable {
    *     start empty
    */
   public void bootstrap(
-      SortedMap<String, String> firstDisks, List<List<String>> placements, String restorePoint, ApplyListener listener)
+      SortedMap<String, String> firstDisks,
+      List<List<String>> placements,
+      String restorePoint,
+      ApplyListener listener)
       throws IOException {
     if (restorePoint.isEmpty()) {
       clearStaging(); // a restore may have been given up

@@ -245,7 +245,7 @@ final class PendingWorkTest {
                           message ->
                               MessageFrame.publishedAtMillis(message.frame()) < group.startMillis())
                   && reader.pending(group, subject) == null);
-      long own = state == null || hasNothing ? 0 : PendingWork.backlog(cursor, state);
+      long own = state == null || hasNothing ? 0 : state.backlog(cursor);
       Pending pending = reader.pending(group, subject);
       assertThat(pending != null).as("%s is pending in %s", subject, group).isEqualTo(own > 0);
       if (pending != null) {

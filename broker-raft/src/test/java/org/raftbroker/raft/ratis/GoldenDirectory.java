@@ -78,7 +78,7 @@ final class GoldenDirectory implements CommitObserver, AutoCloseable {
     ratis.start(ApplyListener.all());
     if (ratis.isUndecided()) {
       ratis.bootstrap(
-          new TreeMap<>(Map.of("n1", "disk")), List.of(List.of("n1")), ApplyListener.all());
+          new TreeMap<>(Map.of("n1", "disk")), List.of(List.of("n1")), "", ApplyListener.all());
     }
     shard = ratis.replicatedShards().get(0);
     await().atMost(Duration.ofMinutes(1)).until(shard::leads);

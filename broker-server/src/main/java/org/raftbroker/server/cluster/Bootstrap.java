@@ -86,7 +86,10 @@ final class Bootstrap {
             difference("cluster.shards", own.getShards(), other.getShards()),
             difference("cluster.replicas", own.getReplicas(), other.getReplicas()),
             difference("cluster.members", own.getFirstMembersList(), other.getFirstMembersList()),
-            difference("the backup to restore", quoted(own.getRestorePoint()), quoted(other.getRestorePoint())),
+            difference(
+                "the backup to restore",
+                quoted(own.getRestorePoint()),
+                quoted(other.getRestorePoint())),
             difference("feature level", own.getSupportedLevel(), other.getSupportedLevel()))
         .flatMap(Optional::stream)
         .collect(Collectors.joining("; "));

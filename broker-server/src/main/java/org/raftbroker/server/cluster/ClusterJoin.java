@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -24,7 +25,6 @@ import org.raftbroker.server.cluster.Bootstrap.Wait;
 import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
-import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /**

@@ -22,10 +22,10 @@ import org.raftbroker.server.membership.MembershipConfig;
 import org.raftbroker.server.membership.jgroups.JGroupsConfig;
 import org.raftbroker.server.membership.kubernetes.KubernetesConfig;
 import org.raftbroker.server.membership.serf.SerfConfig;
+import org.raftbroker.server.restore.RestoreConfig;
 import org.raftbroker.server.tracing.TracingConfig;
 import org.raftbroker.storage.cassandra.CassandraConfig;
 import org.raftbroker.storage.postgres.PostgresConfig;
-import org.raftbroker.server.restore.RestoreConfig;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
 /** The whole configuration of a node, with one record for each section of its file. */
@@ -116,7 +116,8 @@ public record NodeConfig(
             TracingConfig.read(yaml.section("tracing")),
             ShutdownConfig.read(yaml.section("shutdown")));
     if (config.archive.enabled() && !config.restore.from().isEmpty()) {
-      yaml.section("restore").problem("from", "cannot be used with archive.enabled; see --recover-from-archive");
+      yaml.section("restore")
+          .problem("from", "cannot be used with archive.enabled; see --recover-from-archive");
     }
     checkHeap(yaml.section("raft"), "logMemoryBytes", config.raft.logMemoryBytes());
     checkHeap(yaml.section("store"), "writeBufferBytes", config.store.writeBufferBytes());

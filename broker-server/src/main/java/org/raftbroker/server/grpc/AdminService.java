@@ -74,7 +74,8 @@ public record AdminService(
         .bindTo(
             new RetentionAdmin(retention, limits.idempotencyWindow())
                 .bindTo(
-                    new SubjectAdmin(shards, quotas).bindTo(access.bindTo(cluster.bindTo(backups.bindTo(nodes))))))
+                    new SubjectAdmin(shards, quotas)
+                        .bindTo(access.bindTo(cluster.bindTo(backups.bindTo(nodes))))))
         .build();
   }
 

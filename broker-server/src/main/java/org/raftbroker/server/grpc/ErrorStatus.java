@@ -160,7 +160,8 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           ARCHIVE_NOT_OPEN,
           ARCHIVE_UNAVAILABLE ->
           Code.UNAVAILABLE;
-      case TRANSFER_FAILED, BACKUP_REFUSED,
+      case TRANSFER_FAILED,
+          BACKUP_REFUSED,
           MOVE_REFUSED,
           UNEXPECTED_LAST_ID,
           LEASE_LOST,

@@ -197,7 +197,8 @@ public final class Restore {
       if (Files.exists(complete) && Files.size(complete) == file.getBytes()) {
         continue;
       }
-      try (OutputStream out = Files.newOutputStream(draft, CREATE, TRUNCATE_EXISTING, WRITE, DSYNC)) {
+      try (OutputStream out =
+          Files.newOutputStream(draft, CREATE, TRUNCATE_EXISTING, WRITE, DSYNC)) {
         for (Part part : Part.of(file)) {
           out.write(repository.get(part).toByteArray());
         }

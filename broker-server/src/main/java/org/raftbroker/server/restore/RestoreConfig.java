@@ -21,7 +21,8 @@ public record RestoreConfig(String from, @Nullable Instant until) {
       yaml.problem("from", "missing; restore.until needs the place of the backups");
     }
     try {
-      return new RestoreConfig(from, until.isEmpty() ? null : OffsetDateTime.parse(until).toInstant());
+      return new RestoreConfig(
+          from, until.isEmpty() ? null : OffsetDateTime.parse(until).toInstant());
     } catch (DateTimeException e) {
       yaml.problem("until", "must be a time with its zone, such as 2026-01-31T12:00:00Z");
       return new RestoreConfig(from, null);

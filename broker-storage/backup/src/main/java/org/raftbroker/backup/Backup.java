@@ -32,7 +32,9 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
   }
 
   static List<StoredFile> files(Manifest manifest) {
-    return manifest.getShardsList().stream().flatMap(shard -> shard.getFilesList().stream()).toList();
+    return manifest.getShardsList().stream()
+        .flatMap(shard -> shard.getFilesList().stream())
+        .toList();
   }
 
   /** Returns the size of a backup's checkpoints, including the files that it shares with others. */

@@ -118,7 +118,10 @@ final class RepositoryTest {
   void aMissingSegmentLeavesOnlyTheMomentsBeforeIt() throws IOException {
     finished(10, 13, "a");
     Files.delete(
-        files().stream().filter(file -> file.toString().contains("0000000002-")).findAny().orElseThrow());
+        files().stream()
+            .filter(file -> file.toString().contains("0000000002-"))
+            .findAny()
+            .orElseThrow());
     Backup backup = repository.backup(at(10));
 
     assertThat(backup.logUntil(at(11))).hasSize(2);
@@ -126,6 +129,21 @@ final class RepositoryTest {
         .singleElement()
         .asString()
         .endsWith("is missing; it restores only until " + at(11));
+  }
+
+  @Test
+  void theLayoutOfVersion1NeverChanges() throws IOException {
+    finished(10, 10, "a");
+
+    assertThat(files().stream().map(file -> directory.relativize(file).toString()))
+        .containsExactlyInAnyOrder(
+            "backups/19700101T000010.000Z",
+            "files/a.0",
+            "logs/19700101T000010.000Z/0000000000-19700101T000010.000Z");
+    assertThat(Files.readAllBytes(directory.resolve("files/a.0")))
+        .asHexString()
+        .isEqualToIgnoringCase(
+            "61b5ebd5f56cabf43dd7a191ab9ec9cc7518c987bd82d71037dd38d93aaa0397ec");
   }
 
   @Test

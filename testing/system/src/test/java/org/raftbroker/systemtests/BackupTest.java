@@ -54,15 +54,22 @@ class BackupTest {
     assertThat(ctl(old, "consume jobs --count 1 -q")).contains("job1");
     long keyed = publishWithKey(old);
     List<SteadyPublisher> load =
-        SUBJECTS.stream().map(subject -> SteadyPublisher.start(old.client(2), subject, 20)).toList();
+        SUBJECTS.stream()
+            .map(subject -> SteadyPublisher.start(old.client(2), subject, 20))
+            .toList();
     ctl(old, "backup create " + backups);
-    List<Map<Long, String>> before = load.stream().map(one -> Map.copyOf(one.acknowledged())).toList();
+    List<Map<Long, String>> before =
+        load.stream().map(one -> Map.copyOf(one.acknowledged())).toList();
 
     ctl(old, "backup create " + backups + " --keep 1s");
     long lostId = old.client(1).publish("created.later", "lost");
     load.forEach(SteadyPublisher::stop);
-    assertThat(ctl(old, "backup verify " + backups).lines()).singleElement().asString().endsWith(" ok");
-    assertThat(old.node(3).httpBody("/metrics")).containsPattern("broker_backup_timestamp_seconds 1\\.");
+    assertThat(ctl(old, "backup verify " + backups).lines())
+        .singleElement()
+        .asString()
+        .endsWith(" ok");
+    assertThat(old.node(3).httpBody("/metrics"))
+        .containsPattern("broker_backup_timestamp_seconds 1\\.");
     old.killAll();
     LocalCluster restored = restore("restore: {from: " + backups + "}\n");
 
@@ -104,8 +111,11 @@ class BackupTest {
       Path output = directory.resolve("follow.log");
       Instant beforePurge;
       try (Program follower =
-          Program.start(output, command(old, "backup create --follow " + backups).toArray(String[]::new))) {
-        Awaitility.await().atMost(BOUND).until(() -> Files.readString(output).contains("were sent"));
+          Program.start(
+              output, command(old, "backup create --follow " + backups).toArray(String[]::new))) {
+        Awaitility.await()
+            .atMost(BOUND)
+            .until(() -> Files.readString(output).contains("were sent"));
         old.node(2).kill(); // the log continues at another replica
         ctl(old, "publish jobs second");
         assertThat(ctl(old, "consume jobs --count 1 -q")).contains("first");
@@ -118,7 +128,8 @@ class BackupTest {
       assertThat(ctl(old, "backup verify " + backups)).endsWith(" ok\n");
       old.killAll();
 
-      LocalCluster restored = restore("restore: {from: '%s', until: '%s'}\n".formatted(backups, beforePurge));
+      LocalCluster restored =
+          restore("restore: {from: '%s', until: '%s'}\n".formatted(backups, beforePurge));
 
       assertThat(fetch(restored, "jobs", 1)).isEqualTo("first");
       ctl(restored, "groups resume jobs");
@@ -143,7 +154,8 @@ class BackupTest {
     node.environment().put("BROKER_RESTORE_FROM", backups.toString());
 
     Files.write(file, flipped);
-    requireRefusal(cluster, backups, file.getFileName() + " in " + backups + " is not what was written");
+    requireRefusal(
+        cluster, backups, file.getFileName() + " in " + backups + " is not what was written");
     Files.delete(file);
     requireRefusal(cluster, backups, file.getFileName() + " is missing");
     Files.write(file, written);
@@ -153,12 +165,15 @@ class BackupTest {
   }
 
   private void requireRefusal(LocalCluster cluster, Path backups, String why) {
-    assertThatThrownBy(() -> ctl(cluster, "backup verify " + backups)).hasMessageContainingAll("ended with 1", why);
+    assertThatThrownBy(() -> ctl(cluster, "backup verify " + backups))
+        .hasMessageContainingAll("ended with 1", why);
     BrokerProcess node = cluster.node(1);
     node.kill();
     DirectoryTree.delete(node.place().dataDirectory());
     node.start();
-    Awaitility.await().atMost(BOUND).untilAsserted(() -> assertThat(node.readiness()).contains(why));
+    Awaitility.await()
+        .atMost(BOUND)
+        .untilAsserted(() -> assertThat(node.readiness()).contains(why));
   }
 
   @Test
@@ -187,7 +202,9 @@ class BackupTest {
     assertThat(newId).isGreaterThan(lostId);
 
     cluster.node(2).start();
-    Awaitility.await().atMost(BOUND).until(() -> cluster.node(2).log().contains("refused by a member"));
+    Awaitility.await()
+        .atMost(BOUND)
+        .until(() -> cluster.node(2).log().contains("refused by a member"));
     cluster.replaceDisk(2);
     cluster.replaceDisk(3);
     cluster.awaitSpreadOver(3);
@@ -214,7 +231,9 @@ class BackupTest {
   }
 
   private Instant latestMoment(LocalCluster cluster, String backups) {
-    return Instant.parse(ctl(cluster, "backup list --output json " + backups).replaceFirst("(?s).*\"until\":\"([^\"]+)\".*", "$1"));
+    return Instant.parse(
+        ctl(cluster, "backup list --output json " + backups)
+            .replaceFirst("(?s).*\"until\":\"([^\"]+)\".*", "$1"));
   }
 
   private static long publishWithKey(LocalCluster cluster) {

@@ -70,7 +70,9 @@ final class SeaweedFs implements AutoCloseable {
             .version(HttpClient.Version.HTTP_1_1)
             .PUT(HttpRequest.BodyPublishers.ofString("yes"))
             .build();
-    return HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.discarding()).statusCode();
+    return HttpClient.newHttpClient()
+        .send(request, HttpResponse.BodyHandlers.discarding())
+        .statusCode();
   }
 
   /** Returns the words that give the command after them access to the bucket. */
