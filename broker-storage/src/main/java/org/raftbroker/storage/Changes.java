@@ -59,11 +59,6 @@ public record Changes(
     archived = List.copyOf(archived);
   }
 
-  /** Returns how many stems {@link #expiredKeys} has. */
-  public int expiredStems() {
-    return expiredKeys.stream().mapToInt(expired -> expired.stems().size()).sum();
-  }
-
   public record ReservedRange(Subject subject, long fromId, long toId) {}
 
   /**

@@ -34,11 +34,7 @@ public interface ShardView extends GroupView {
   /** Returns messages that have expired at {@code nowMillis}, the longest expired first. */
   List<ExpiringMessage> expiredMessages(long nowMillis, int limit);
 
-  /**
-   * Returns where keys must be forgotten at {@code nowMillis}, the longest due first.
-   *
-   * @param limit the result ends with the element that brings the stems to this number
-   */
+  /** Returns where keys must be forgotten at {@code nowMillis}, the longest due first. */
   List<ExpiringKeys> expiredKeys(long nowMillis, int limit);
 
   ArchiveState archive();
@@ -96,21 +92,9 @@ public interface ShardView extends GroupView {
       int frameBytes) {}
 
   /**
-   * Idempotency keys with the same beginning, which the store keeps together.
+   * Idempotency keys of a subject with the same beginning, which the store keeps together.
    *
-   * @param subjectNumber 0 if they belong to all subjects
+   * @param dueMillis log time from which some of them must be forgotten
    */
-  record KeyStem(long subjectNumber, String beginning) {}
-
-  /**
-   * Idempotency keys that the store has listed under one time.
-   *
-   * @param dueMillis log time from which some keys of each stem must be forgotten
-   * @param stems at least one
-   */
-  record ExpiringKeys(long dueMillis, List<KeyStem> stems) {
-    public ExpiringKeys {
-      stems = List.copyOf(stems);
-    }
-  }
+  record ExpiringKeys(long subjectNumber, String beginning, long dueMillis) {}
 }

@@ -32,7 +32,7 @@ final class Removal {
 
   /** Counts what an entry has added and removed. Runs on the apply thread. */
   void onApplied(Changes changes) {
-    long removed = (long) changes.expiredMessages().size() + changes.expiredStems();
+    long removed = (long) changes.expiredMessages().size() + changes.expiredKeys().size();
     for (Changes.RemovedRange run : changes.kept().removed()) {
       removed += 1 + Math.max(run.messages(), run.bytes() / BYTES_PER_ROW);
     }

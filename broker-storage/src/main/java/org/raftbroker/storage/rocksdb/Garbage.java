@@ -86,7 +86,7 @@ final class Garbage {
     }
     rowBytes +=
         deadLetterBytes
-            + ROW_BYTES * (changes.expiredMessages().size() + changes.expiredStems())
+            + ROW_BYTES * (changes.expiredMessages().size() + changes.expiredKeys().size())
             + SUBJECT_BYTES * changes.kept().forgotten().size();
     long deleted = messageBytes + rowBytes - before;
     if (deleted == 0 && shrunkBytes == 0) {

@@ -67,21 +67,14 @@ final class RocksShardView extends RocksShardReader implements ShardView {
 
   @Override
   public List<ExpiringKeys> expiredKeys(long nowMillis, int limit) {
-    List<ExpiringKeys> expired = new ArrayList<>();
-    int[] stems = {0};
-    if (limit > 0) {
-      store.db.scan(
-          store.db.rows,
-          store.nextForgets,
-          Rows.numbers(Rows.FORGETS, nowMillis + 1),
-          row -> {
-            ExpiringKeys keys = Rows.expiringKeys(row.key(), row.value());
-            expired.add(keys);
-            stems[0] += keys.stems().size();
-            return stems[0] < limit;
-          });
-    }
-    return expired;
+    return store.db.list(
+        store.db.rows,
+        store.nextForgets,
+        Rows.numbers(Rows.FORGETS, nowMillis + 1),
+        limit,
+        row ->
+            new ExpiringKeys(
+                Rows.number(row.key(), 1), Rows.text(row.key(), 2), Rows.number(row.key(), 0)));
   }
 
   @Override

@@ -6,7 +6,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.raftbroker.message.FeatureLevel;
@@ -18,7 +17,6 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
-import org.raftbroker.storage.ShardView.KeyStem;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Archived;
 import org.raftbroker.storage.SubjectState.Head;
@@ -48,7 +46,7 @@ import org.raftbroker.storage.VersionedMap;
  * X expiresAt number id                frame size of a message that expires; without an archive only
  * B logIndex number fromId             toId, messages, bytes of a run that is not archived yet
  * K number beginning                   idempotency keys that share a row: {@link KeyRow}; number 0: of all subjects
- * L time number beginning              when some of these keys must be forgotten; more such numbers and beginnings
+ * L time number beginning              (empty) when some of these keys must be forgotten
  * O origin slot                        sequence, log time, outcome; a slot is the sequence modulo the window
  * J time logIndex                      the ids that an entry gave to messages: {@link Journal}
  * H                                    from where on the journal is complete
@@ -249,45 +247,8 @@ final class Rows {
     return numbersAndText(beginning, KEY, number);
   }
 
-  /** Returns a key with the first stem, which no other list has. */
   static byte[] forgetsKey(ExpiringKeys keys) {
-    KeyStem first = keys.stems().get(0);
-    return numbersAndText(first.beginning(), FORGETS, keys.dueMillis(), first.subjectNumber());
-  }
-
-  /** Encodes all stems but the first. */
-  static byte[] forgetsValue(ExpiringKeys keys) {
-    List<KeyStem> others = keys.stems().subList(1, keys.stems().size());
-    int size = 0;
-    for (KeyStem stem : others) {
-      size += CodedOutputStream.computeInt64SizeNoTag(stem.subjectNumber());
-      size += CodedOutputStream.computeStringSizeNoTag(stem.beginning());
-    }
-    byte[] value = new byte[size];
-    CodedOutputStream out = CodedOutputStream.newInstance(value);
-    try {
-      for (KeyStem stem : others) {
-        out.writeInt64NoTag(stem.subjectNumber());
-        out.writeStringNoTag(stem.beginning());
-      }
-    } catch (IOException e) {
-      throw new IllegalStateException("the size of a list of keys was computed wrongly", e);
-    }
-    return value;
-  }
-
-  static ExpiringKeys expiringKeys(byte[] key, byte[] value) {
-    List<KeyStem> stems = new ArrayList<>();
-    stems.add(new KeyStem(number(key, 1), text(key, 2)));
-    CodedInputStream in = CodedInputStream.newInstance(value);
-    try {
-      while (!in.isAtEnd()) {
-        stems.add(new KeyStem(in.readInt64(), in.readString()));
-      }
-    } catch (IOException e) {
-      throw new IllegalStateException("a list of idempotency keys cannot be decoded", e);
-    }
-    return new ExpiringKeys(number(key, 0), stems);
+    return numbersAndText(keys.beginning(), FORGETS, keys.dueMillis(), keys.subjectNumber());
   }
 
   static byte[] originKey(long origin, int slot) {

@@ -28,7 +28,6 @@ import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardView;
-import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.rocksdb.ColumnFamilyDescriptor;
@@ -246,9 +245,7 @@ final class RocksShardStoreTest {
     KeyState second = new KeyState(4, 78, 2_000);
     entry(store, 1_000).remember(ORDERS, "#a-1", first).remember(INVOICES, "#a-2", second).write();
 
-    assertThat(store.view().expiredKeys(Long.MAX_VALUE, 10))
-        .flatMap(ExpiringKeys::stems)
-        .hasSize(1);
+    assertThat(store.view().expiredKeys(Long.MAX_VALUE, 10)).hasSize(1);
     store.keys.forgetRecent();
     assertThat(store.view().key(ORDERS, "#a-1", 1_000)).isEqualTo(first);
     assertThat(store.view().key(INVOICES, "#a-2", 1_000)).isEqualTo(second);
@@ -302,31 +299,6 @@ final class RocksShardStoreTest {
     }
 
     assertThat(store.view().expiredKeys(Long.MAX_VALUE, 100)).hasSize(32);
-  }
-
-  @Test
-  void unrelatedKeysOfAnEntryShareListsAndAreForgottenListByList() {
-    EntryWriter entry = entry(store, 1_000);
-    for (int i = 0; i < 150; i++) {
-      entry.remember(i % 2 == 0 ? ORDERS : INVOICES, i + "-ключ", new KeyState(i, 77, 2_000));
-    }
-    KeyState later = new KeyState(150, 77, 3_000);
-    entry.remember(ORDERS, "later", later).write();
-
-    assertThat(store.view().expiredKeys(Long.MAX_VALUE, 1_000))
-        .map(keys -> keys.stems().size())
-        .containsExactlyInAnyOrder(64, 64, 22, 1);
-    assertThat(store.view().expiredKeys(2_000, 1)).hasSize(1);
-    assertThat(store.view().expiredKeys(2_000, 65)).hasSize(2);
-
-    for (int list = 0; list < 3; list++) {
-      entry(store, 2_000).expire(1).write();
-    }
-
-    assertThat(store.db.keys(store.db.rows, Rows.numbers(Rows.KEY), Rows.after(Rows.KEY)))
-        .hasSize(1);
-    assertThat(store.view().key(ORDERS, "later", 2_000)).isEqualTo(later);
-    assertThat(store.view().expiredKeys(2_999, 1_000)).isEmpty();
   }
 
   @Test
