@@ -50,6 +50,8 @@ nav:
       - security.md
       - operations.md
       - Upgrade: upgrade.md
+      - backup.md
+      - disaster.md
       - kubernetes.md
       - monitoring.md
       - tracing.md

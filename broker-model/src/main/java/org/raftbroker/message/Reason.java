@@ -62,7 +62,10 @@ public enum Reason {
   RETENTION_INVALID,
   RETENTION_NOT_FOUND,
   LEVEL_TOO_LOW,
-  LEVEL_UNSUPPORTED;
+  LEVEL_UNSUPPORTED,
+  BACKUP_REFUSED,
+  CHECKPOINT_NOT_FOUND,
+  LOG_DROPPED;
 
   /**
    * Returns whether a shard or one of its replicas did not serve the request, so that another

@@ -29,6 +29,7 @@ import org.raftbroker.proto.log.LogOutcome;
 import org.raftbroker.proto.log.LogOutcomes;
 import org.raftbroker.proto.log.LogReplaceGroup;
 import org.raftbroker.proto.log.LogSettings;
+import org.raftbroker.proto.log.LogSkipIds;
 import org.raftbroker.proto.log.LogStep;
 import org.raftbroker.proto.log.LogSubmission;
 import org.raftbroker.proto.log.LogSubmissions;
@@ -52,6 +53,7 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
+import org.raftbroker.raft.command.Command.SkipIds;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
@@ -143,6 +145,8 @@ public final class CommandCodec {
       proto.getReserveIdsBuilder().setSubject(reserve.subject().name()).setCount(reserve.count());
     } else if (command instanceof Expire expire) {
       proto.getExpireBuilder().setMaxRows(expire.maxRows());
+    } else if (command instanceof SkipIds) {
+      proto.setSkipIds(LogSkipIds.getDefaultInstance());
     } else if (command instanceof AdoptSubjects adopt) {
       proto.setAdoptSubjects(toProto(adopt));
     } else if (command instanceof OpenArchive open) {
@@ -214,6 +218,10 @@ public final class CommandCodec {
         yield new ReserveIds(subject(reserve.getSubject(), subjects), reserve.getCount());
       }
       case EXPIRE -> new Expire(known(proto.getExpire()).getMaxRows());
+      case SKIP_IDS -> {
+        var unused = known(proto.getSkipIds());
+        yield new SkipIds();
+      }
       case ADOPT_SUBJECTS -> adoptSubjects(known(proto.getAdoptSubjects()), subjects);
       case OPEN_ARCHIVE -> new OpenArchive(known(proto.getOpenArchive()).getIncarnation());
       case MARK_ARCHIVED -> new MarkArchived(known(proto.getMarkArchived()).getUpToIndex());

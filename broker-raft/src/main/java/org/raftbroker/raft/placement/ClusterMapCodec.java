@@ -32,6 +32,7 @@ public final class ClusterMapCodec {
             .setPaused(map.paused())
             .setAccessPolicy(map.accessPolicy())
             .setClusterId(map.id())
+            .setBackupMillis(map.backupMillis())
             .setLevel(map.levels().level())
             .setTargetLevel(map.levels().target())
             .setSupportedSinceMillis(map.levels().supportedSinceMillis())
@@ -91,6 +92,7 @@ public final class ClusterMapCodec {
             proto.getTargetLevel(),
             proto.getSupportedSinceMillis(),
             proto.getFinalizeAtMillis()),
+        proto.getBackupMillis(),
         UnknownFields.of(proto));
   }
 

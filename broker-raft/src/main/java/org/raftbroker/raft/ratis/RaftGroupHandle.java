@@ -58,10 +58,13 @@ final class RaftGroupHandle {
   RaftGroupHandle(String cluster, int shard, RaftServer server) {
     this.shard = shard;
     this.server = server;
-    // The same on every node, and never changes.
-    this.id =
-        RaftGroupId.valueOf(
-            UUID.nameUUIDFromBytes(("raftbroker/" + cluster + "/" + shard).getBytes(UTF_8)));
+    this.id = id(cluster, shard);
+  }
+
+  /** Returns a group's id, which is the same on every node and never changes. */
+  static RaftGroupId id(String cluster, int shard) {
+    return RaftGroupId.valueOf(
+        UUID.nameUUIDFromBytes(("raftbroker/" + cluster + "/" + shard).getBytes(UTF_8)));
   }
 
   /** Starts this node's part in the group; without voters, it learns them from the leader. */

@@ -273,7 +273,7 @@ final class ThreeReplicas implements AutoCloseable {
       ratis.start(this);
       if (ratis.isUndecided() && IDS.contains(id) && !bootstrapped.contains(id)) {
         List<List<String>> everywhere = Collections.nCopies(shards, IDS);
-        ratis.bootstrap(FIRST_DISKS, everywhere, this);
+        ratis.bootstrap(FIRST_DISKS, everywhere, "", this);
         bootstrapped.add(id);
       } else if (ratis.isUndecided()) {
         ratis.join();

@@ -139,6 +139,8 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           NOT_IN_POLICY,
           GROUP_NOT_FOUND,
           RETENTION_NOT_FOUND,
+          CHECKPOINT_NOT_FOUND,
+          LOG_DROPPED,
           DEAD_LETTER_NOT_FOUND ->
           Code.NOT_FOUND;
       case IDEMPOTENCY_KEY_REUSED, SUBJECT_EXISTS, GROUP_EXISTS -> Code.ALREADY_EXISTS;
@@ -159,6 +161,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           ARCHIVE_UNAVAILABLE ->
           Code.UNAVAILABLE;
       case TRANSFER_FAILED,
+          BACKUP_REFUSED,
           MOVE_REFUSED,
           UNEXPECTED_LAST_ID,
           LEASE_LOST,

@@ -117,6 +117,6 @@ class BootstrapTest {
   }
 
   private static Begin begin(Map<String, String> disks) {
-    return new Begin(new TreeMap<>(disks));
+    return new Begin(new TreeMap<>(disks), "");
   }
 }

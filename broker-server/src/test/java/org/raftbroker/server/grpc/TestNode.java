@@ -177,6 +177,7 @@ public final class TestNode implements AutoCloseable {
                 shards,
                 new ClusterAdmin(map, editor),
                 new AccessAdmin(policy, peers),
+                new BackupAdmin(new NoReplicas(), editor, clock),
                 groups,
                 new RetentionPolicies(id, shards, leaders::ask, scheduler),
                 quotas,
