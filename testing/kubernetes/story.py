@@ -321,6 +321,42 @@ def bad_update(installation):
     await_nodes(3)
 
 
+def start_s3():
+    """Starts SeaweedFS beside the control plane, and writes the variables for its bucket to s3.env."""
+    credentials = "AWS_ACCESS_KEY_ID=broker AWS_SECRET_ACCESS_KEY=only-for-tests"
+    options = f"-dir=$STATE/s3 -ip={HUB} -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=20 -s3"
+    shell(f"mkdir $STATE/s3 && ({credentials} setsid weed server {options} >$LOGS/s3.log 2>&1 &)")
+    wait_until("the bucket exists", lambda: shell(f"curl --fail -X PUT --data yes http://{HUB}:8888/buckets/acme-backups/ready"))
+    shell(f"printf '%s\\n' {credentials} AWS_ENDPOINT_URL=http://{HUB}:8333 >s3.env")
+
+
+def backup_and_restore(installation):
+    """The CronJob makes a backup, and a Deployment follows the log. Then all volumes are lost. Follows reinstall."""
+    if installation.tool != "helm":
+        return
+    before = installation.file.read_text()
+    start_s3()
+    page("backup secret")
+    installation.apply(before + PAGE["backup file"])
+    shell("kubectl -n raftbroker create job first --from cronjob/broker-backup")
+    shell("kubectl -n raftbroker wait job/first --for condition=Complete --timeout 4m")
+    installation.apply(before + PAGE["backup file"] + "  follow: true\n")
+    follower = "kubectl -n raftbroker exec deployment/broker-backup -- brokerctl --output json backup list s3://acme-backups/broker"
+    wait_until("the follower has made a backup", lambda: len(shell(follower).splitlines()) == 2)
+    followed = brokerctl("publish greetings followed").strip()
+    published = time.strftime("%FT%T.999Z", time.gmtime())
+    wait_until("the log is stored", lambda: json.loads(shell(follower).splitlines()[-1])["until"] > published)
+
+    page("helm uninstall")
+    shell("kubectl -n raftbroker delete job/first persistentvolumeclaim/data-broker-{0,1,2}")
+    installation.apply(before + PAGE["restore setting"])
+    await_nodes(3)
+    require(brokerctl(f"fetch greetings {followed}").strip() == "followed", "the last message is lost")
+    require(int(brokerctl("publish greetings again")) > 10**15, "ids have not jumped")
+    installation.apply(before)
+    await_nodes(3)
+
+
 def start_databases():
     """Starts Cassandra and PostgreSQL beside the control plane, and gives them the Services that the page names."""
     java = f"java -cp '{ROOT}/testing/servers/target/classes:{ROOT}/testing/servers/target/lib/*' org.raftbroker.localservers"
@@ -370,7 +406,7 @@ def cert_manager_renewal(_):
 
 
 STEPS = [install, upgrade_and_rollback, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
-STEPS += [reinstall, bad_update, production, cert_manager_renewal, restart]
+STEPS += [reinstall, backup_and_restore, bad_update, production, cert_manager_renewal, restart]
 
 
 def main(tool, *names):
@@ -385,7 +421,7 @@ def main(tool, *names):
         began = time.monotonic()
         try:
             step(installation)
-            noticed = None if step in (reinstall, bad_update) else report()
+            noticed = None if step in (reinstall, backup_and_restore, bad_update) else report()
         except Failure as e:
             print(f"FAILED: {tool} {step.__name__}\n{textwrap.indent(str(e), '  | ')}\n  | the logs are in {LOGS}")
             return 1

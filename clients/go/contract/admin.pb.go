@@ -39,6 +39,8 @@ const (
 	Action_MONITOR Action = 7
 	// Work for the groups whose subjects it covers, and read their dead letters.
 	Action_CONSUME Action = 8
+	// Copy all data of the cluster, and monitor it. Only on ">".
+	Action_BACKUP Action = 9
 )
 
 // Enum value maps for Action.
@@ -53,6 +55,7 @@ var (
 		6: "ADMINISTER",
 		7: "MONITOR",
 		8: "CONSUME",
+		9: "BACKUP",
 	}
 	Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -64,6 +67,7 @@ var (
 		"ADMINISTER":         6,
 		"MONITOR":            7,
 		"CONSUME":            8,
+		"BACKUP":             9,
 	}
 )
 
@@ -5221,6 +5225,641 @@ func (x *CheckAccessResponse) GetPrincipals() []string {
 	return nil
 }
 
+type CreateCheckpointRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shard         int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateCheckpointRequest) Reset() {
+	*x = CreateCheckpointRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateCheckpointRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateCheckpointRequest) ProtoMessage() {}
+
+func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateCheckpointRequest.ProtoReflect.Descriptor instead.
+func (*CreateCheckpointRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
+}
+
+func (x *CreateCheckpointRequest) GetShard() int32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+// An unchanging copy of a replica's store.
+type Checkpoint struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Id        string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	ClusterId string                 `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The log index of its last entry; -1 if it has none.
+	Index int64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	// When it was taken: milliseconds since the Unix epoch.
+	TimeMillis    int64             `protobuf:"varint,4,opt,name=time_millis,json=timeMillis,proto3" json:"time_millis,omitempty"`
+	Files         []*CheckpointFile `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Checkpoint) Reset() {
+	*x = Checkpoint{}
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Checkpoint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Checkpoint) ProtoMessage() {}
+
+func (x *Checkpoint) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
+func (*Checkpoint) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *Checkpoint) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Checkpoint) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *Checkpoint) GetIndex() int64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetTimeMillis() int64 {
+	if x != nil {
+		return x.TimeMillis
+	}
+	return 0
+}
+
+func (x *Checkpoint) GetFiles() []*CheckpointFile {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+type CheckpointFile struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Files with the same tag have the same content, also in other checkpoints.
+	Tag           string `protobuf:"bytes,2,opt,name=tag,proto3" json:"tag,omitempty"`
+	Bytes         int64  `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckpointFile) Reset() {
+	*x = CheckpointFile{}
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckpointFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckpointFile) ProtoMessage() {}
+
+func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
+func (*CheckpointFile) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *CheckpointFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CheckpointFile) GetTag() string {
+	if x != nil {
+		return x.Tag
+	}
+	return ""
+}
+
+func (x *CheckpointFile) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+type ReadCheckpointRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
+	Offset        int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadCheckpointRequest) Reset() {
+	*x = ReadCheckpointRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadCheckpointRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadCheckpointRequest) ProtoMessage() {}
+
+func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadCheckpointRequest.ProtoReflect.Descriptor instead.
+func (*ReadCheckpointRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *ReadCheckpointRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ReadCheckpointRequest) GetFile() string {
+	if x != nil {
+		return x.File
+	}
+	return ""
+}
+
+func (x *ReadCheckpointRequest) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+type ReadCheckpointResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty at the end of the file.
+	Content       []byte `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadCheckpointResponse) Reset() {
+	*x = ReadCheckpointResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadCheckpointResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadCheckpointResponse) ProtoMessage() {}
+
+func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadCheckpointResponse.ProtoReflect.Descriptor instead.
+func (*ReadCheckpointResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *ReadCheckpointResponse) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+type DeleteCheckpointRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteCheckpointRequest) Reset() {
+	*x = DeleteCheckpointRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteCheckpointRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteCheckpointRequest) ProtoMessage() {}
+
+func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteCheckpointRequest.ProtoReflect.Descriptor instead.
+func (*DeleteCheckpointRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
+}
+
+func (x *DeleteCheckpointRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type DeleteCheckpointResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteCheckpointResponse) Reset() {
+	*x = DeleteCheckpointResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteCheckpointResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteCheckpointResponse) ProtoMessage() {}
+
+func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteCheckpointResponse.ProtoReflect.Descriptor instead.
+func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
+}
+
+type ReadLogRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// That of the checkpoint which the entries continue. Another cluster answers with LOG_DROPPED.
+	ClusterId     string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Shard         int32  `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	AfterIndex    int64  `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadLogRequest) Reset() {
+	*x = ReadLogRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadLogRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadLogRequest) ProtoMessage() {}
+
+func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadLogRequest.ProtoReflect.Descriptor instead.
+func (*ReadLogRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *ReadLogRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *ReadLogRequest) GetShard() int32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *ReadLogRequest) GetAfterIndex() int64 {
+	if x != nil {
+		return x.AfterIndex
+	}
+	return 0
+}
+
+type ReadLogResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Some megabytes at most, unless one entry is larger. Entries that do not change the store are left out.
+	Entries []*CommittedEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
+	// The after_index of the next request.
+	LastIndex int64 `protobuf:"varint,2,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	// The caller now has everything that was acknowledged until this time, in milliseconds since the Unix epoch; 0 if more is waiting.
+	CompleteUntilMillis int64 `protobuf:"varint,3,opt,name=complete_until_millis,json=completeUntilMillis,proto3" json:"complete_until_millis,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
+}
+
+func (x *ReadLogResponse) Reset() {
+	*x = ReadLogResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadLogResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadLogResponse) ProtoMessage() {}
+
+func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadLogResponse.ProtoReflect.Descriptor instead.
+func (*ReadLogResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *ReadLogResponse) GetEntries() []*CommittedEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *ReadLogResponse) GetLastIndex() int64 {
+	if x != nil {
+		return x.LastIndex
+	}
+	return 0
+}
+
+func (x *ReadLogResponse) GetCompleteUntilMillis() int64 {
+	if x != nil {
+		return x.CompleteUntilMillis
+	}
+	return 0
+}
+
+type CommittedEntry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Term  int64                  `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Index int64                  `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// Only a node can interpret it.
+	Content       []byte `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommittedEntry) Reset() {
+	*x = CommittedEntry{}
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommittedEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommittedEntry) ProtoMessage() {}
+
+func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommittedEntry.ProtoReflect.Descriptor instead.
+func (*CommittedEntry) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *CommittedEntry) GetTerm() int64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *CommittedEntry) GetIndex() int64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *CommittedEntry) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+type RecordBackupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Milliseconds since the Unix epoch.
+	UntilMillis   int64 `protobuf:"varint,1,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordBackupRequest) Reset() {
+	*x = RecordBackupRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordBackupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordBackupRequest) ProtoMessage() {}
+
+func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordBackupRequest.ProtoReflect.Descriptor instead.
+func (*RecordBackupRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *RecordBackupRequest) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+type RecordBackupResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordBackupResponse) Reset() {
+	*x = RecordBackupResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordBackupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordBackupResponse) ProtoMessage() {}
+
+func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordBackupResponse.ProtoReflect.Descriptor instead.
+func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
+}
+
 var File_raftbroker_admin_proto protoreflect.FileDescriptor
 
 const file_raftbroker_admin_proto_rawDesc = "" +
@@ -5618,7 +6257,49 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x1e\n" +
 	"\n" +
 	"principals\x18\x02 \x03(\tR\n" +
-	"principals*\x8d\x01\n" +
+	"principals\"/\n" +
+	"\x17CreateCheckpointRequest\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\x05R\x05shard\"\xa6\x01\n" +
+	"\n" +
+	"Checkpoint\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x03R\x05index\x12\x1f\n" +
+	"\vtime_millis\x18\x04 \x01(\x03R\n" +
+	"timeMillis\x122\n" +
+	"\x05files\x18\x05 \x03(\v2\x1c.broker.admin.CheckpointFileR\x05files\"L\n" +
+	"\x0eCheckpointFile\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03tag\x18\x02 \x01(\tR\x03tag\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"S\n" +
+	"\x15ReadCheckpointRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04file\x18\x02 \x01(\tR\x04file\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\"2\n" +
+	"\x16ReadCheckpointResponse\x12\x18\n" +
+	"\acontent\x18\x01 \x01(\fR\acontent\")\n" +
+	"\x17DeleteCheckpointRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x1a\n" +
+	"\x18DeleteCheckpointResponse\"f\n" +
+	"\x0eReadLogRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
+	"\x05shard\x18\x02 \x01(\x05R\x05shard\x12\x1f\n" +
+	"\vafter_index\x18\x03 \x01(\x03R\n" +
+	"afterIndex\"\x9c\x01\n" +
+	"\x0fReadLogResponse\x126\n" +
+	"\aentries\x18\x01 \x03(\v2\x1c.broker.admin.CommittedEntryR\aentries\x12\x1d\n" +
+	"\n" +
+	"last_index\x18\x02 \x01(\x03R\tlastIndex\x122\n" +
+	"\x15complete_until_millis\x18\x03 \x01(\x03R\x13completeUntilMillis\"T\n" +
+	"\x0eCommittedEntry\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x03R\x04term\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x03R\x05index\x12\x18\n" +
+	"\acontent\x18\x03 \x01(\fR\acontent\"8\n" +
+	"\x13RecordBackupRequest\x12!\n" +
+	"\funtil_millis\x18\x01 \x01(\x03R\vuntilMillis\"\x16\n" +
+	"\x14RecordBackupResponse*\x99\x01\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aPUBLISH\x10\x01\x12\r\n" +
@@ -5629,7 +6310,9 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\n" +
 	"ADMINISTER\x10\x06\x12\v\n" +
 	"\aMONITOR\x10\a\x12\v\n" +
-	"\aCONSUME\x10\b2\xc8\x14\n" +
+	"\aCONSUME\x10\b\x12\n" +
+	"\n" +
+	"\x06BACKUP\x10\t2\xfc\x17\n" +
 	"\x05Admin\x12P\n" +
 	"\fDescribeNode\x12!.broker.admin.DescribeNodeRequest\x1a\x1d.broker.admin.NodeDescription\x12g\n" +
 	"\x12TransferLeadership\x12'.broker.admin.TransferLeadershipRequest\x1a(.broker.admin.TransferLeadershipResponse\x12d\n" +
@@ -5661,7 +6344,12 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x0fDeleteRetention\x12$.broker.admin.DeleteRetentionRequest\x1a%.broker.admin.DeleteRetentionResponse\x12Q\n" +
 	"\x0eDescribeAccess\x12#.broker.admin.DescribeAccessRequest\x1a\x1a.broker.admin.AccessPolicy\x12U\n" +
 	"\fChangeAccess\x12!.broker.admin.ChangeAccessRequest\x1a\".broker.admin.ChangeAccessResponse\x12R\n" +
-	"\vCheckAccess\x12 .broker.admin.CheckAccessRequest\x1a!.broker.admin.CheckAccessResponseBM\n" +
+	"\vCheckAccess\x12 .broker.admin.CheckAccessRequest\x1a!.broker.admin.CheckAccessResponse\x12S\n" +
+	"\x10CreateCheckpoint\x12%.broker.admin.CreateCheckpointRequest\x1a\x18.broker.admin.Checkpoint\x12[\n" +
+	"\x0eReadCheckpoint\x12#.broker.admin.ReadCheckpointRequest\x1a$.broker.admin.ReadCheckpointResponse\x12a\n" +
+	"\x10DeleteCheckpoint\x12%.broker.admin.DeleteCheckpointRequest\x1a&.broker.admin.DeleteCheckpointResponse\x12F\n" +
+	"\aReadLog\x12\x1c.broker.admin.ReadLogRequest\x1a\x1d.broker.admin.ReadLogResponse\x12U\n" +
+	"\fRecordBackup\x12!.broker.admin.RecordBackupRequest\x1a\".broker.admin.RecordBackupResponseBM\n" +
 	"\x1aorg.raftbroker.proto.adminB\n" +
 	"AdminProtoP\x01Z!raftbroker.org/broker/admin;adminb\x06proto3"
 
@@ -5678,7 +6366,7 @@ func file_raftbroker_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
 var file_raftbroker_admin_proto_goTypes = []any{
 	(Action)(0),                        // 0: broker.admin.Action
 	(Member_State)(0),                  // 1: broker.admin.Member.State
@@ -5757,7 +6445,19 @@ var file_raftbroker_admin_proto_goTypes = []any{
 	(*ChangeAccessResponse)(nil),       // 74: broker.admin.ChangeAccessResponse
 	(*CheckAccessRequest)(nil),         // 75: broker.admin.CheckAccessRequest
 	(*CheckAccessResponse)(nil),        // 76: broker.admin.CheckAccessResponse
-	nil,                                // 77: broker.admin.DeadLetter.HeadersEntry
+	(*CreateCheckpointRequest)(nil),    // 77: broker.admin.CreateCheckpointRequest
+	(*Checkpoint)(nil),                 // 78: broker.admin.Checkpoint
+	(*CheckpointFile)(nil),             // 79: broker.admin.CheckpointFile
+	(*ReadCheckpointRequest)(nil),      // 80: broker.admin.ReadCheckpointRequest
+	(*ReadCheckpointResponse)(nil),     // 81: broker.admin.ReadCheckpointResponse
+	(*DeleteCheckpointRequest)(nil),    // 82: broker.admin.DeleteCheckpointRequest
+	(*DeleteCheckpointResponse)(nil),   // 83: broker.admin.DeleteCheckpointResponse
+	(*ReadLogRequest)(nil),             // 84: broker.admin.ReadLogRequest
+	(*ReadLogResponse)(nil),            // 85: broker.admin.ReadLogResponse
+	(*CommittedEntry)(nil),             // 86: broker.admin.CommittedEntry
+	(*RecordBackupRequest)(nil),        // 87: broker.admin.RecordBackupRequest
+	(*RecordBackupResponse)(nil),       // 88: broker.admin.RecordBackupResponse
+	nil,                                // 89: broker.admin.DeadLetter.HeadersEntry
 }
 var file_raftbroker_admin_proto_depIdxs = []int32{
 	9,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
@@ -5791,7 +6491,7 @@ var file_raftbroker_admin_proto_depIdxs = []int32{
 	33, // 28: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
 	34, // 29: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
 	59, // 30: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
-	77, // 31: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
+	89, // 31: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
 	62, // 32: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
 	69, // 33: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
 	70, // 34: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
@@ -5802,71 +6502,83 @@ var file_raftbroker_admin_proto_depIdxs = []int32{
 	70, // 39: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
 	71, // 40: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
 	0,  // 41: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
-	4,  // 42: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
-	20, // 43: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
-	11, // 44: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
-	14, // 45: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
-	18, // 46: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
-	24, // 47: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
-	25, // 48: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
-	27, // 49: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
-	28, // 50: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
-	29, // 51: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
-	31, // 52: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
-	53, // 53: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
-	54, // 54: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
-	56, // 55: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
-	57, // 56: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
-	58, // 57: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
-	60, // 58: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
-	36, // 59: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
-	40, // 60: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
-	63, // 61: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
-	65, // 62: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	65, // 63: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	65, // 64: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	43, // 65: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
-	47, // 66: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
-	49, // 67: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
-	51, // 68: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
-	72, // 69: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
-	73, // 70: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
-	75, // 71: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
-	5,  // 72: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
-	21, // 73: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
-	12, // 74: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
-	15, // 75: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
-	15, // 76: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
-	23, // 77: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
-	26, // 78: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
-	23, // 79: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
-	23, // 80: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
-	30, // 81: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
-	32, // 82: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
-	35, // 83: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
-	55, // 84: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
-	35, // 85: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
-	35, // 86: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
-	35, // 87: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
-	61, // 88: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
-	37, // 89: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
-	41, // 90: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
-	64, // 91: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
-	62, // 92: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
-	66, // 93: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
-	67, // 94: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
-	44, // 95: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
-	48, // 96: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
-	50, // 97: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
-	52, // 98: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
-	68, // 99: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
-	74, // 100: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
-	76, // 101: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
-	72, // [72:102] is the sub-list for method output_type
-	42, // [42:72] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	79, // 42: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
+	86, // 43: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
+	4,  // 44: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
+	20, // 45: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
+	11, // 46: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
+	14, // 47: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
+	18, // 48: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
+	24, // 49: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
+	25, // 50: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
+	27, // 51: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
+	28, // 52: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
+	29, // 53: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
+	31, // 54: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
+	53, // 55: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
+	54, // 56: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
+	56, // 57: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
+	57, // 58: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
+	58, // 59: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
+	60, // 60: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
+	36, // 61: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
+	40, // 62: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
+	63, // 63: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
+	65, // 64: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	65, // 65: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	65, // 66: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	43, // 67: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
+	47, // 68: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
+	49, // 69: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
+	51, // 70: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
+	72, // 71: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
+	73, // 72: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
+	75, // 73: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
+	77, // 74: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
+	80, // 75: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
+	82, // 76: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
+	84, // 77: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
+	87, // 78: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
+	5,  // 79: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
+	21, // 80: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
+	12, // 81: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
+	15, // 82: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
+	15, // 83: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
+	23, // 84: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
+	26, // 85: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
+	23, // 86: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
+	23, // 87: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
+	30, // 88: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
+	32, // 89: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
+	35, // 90: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
+	55, // 91: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
+	35, // 92: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
+	35, // 93: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
+	35, // 94: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
+	61, // 95: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
+	37, // 96: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
+	41, // 97: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
+	64, // 98: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
+	62, // 99: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
+	66, // 100: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
+	67, // 101: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
+	44, // 102: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
+	48, // 103: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
+	50, // 104: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
+	52, // 105: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
+	68, // 106: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
+	74, // 107: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
+	76, // 108: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
+	78, // 109: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
+	81, // 110: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
+	83, // 111: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
+	85, // 112: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
+	88, // 113: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
+	79, // [79:114] is the sub-list for method output_type
+	44, // [44:79] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_admin_proto_init() }
@@ -5908,7 +6620,7 @@ func file_raftbroker_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_admin_proto_rawDesc), len(file_raftbroker_admin_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   74,
+			NumMessages:   86,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

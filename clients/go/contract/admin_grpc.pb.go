@@ -51,6 +51,11 @@ const (
 	Admin_DescribeAccess_FullMethodName     = "/broker.admin.Admin/DescribeAccess"
 	Admin_ChangeAccess_FullMethodName       = "/broker.admin.Admin/ChangeAccess"
 	Admin_CheckAccess_FullMethodName        = "/broker.admin.Admin/CheckAccess"
+	Admin_CreateCheckpoint_FullMethodName   = "/broker.admin.Admin/CreateCheckpoint"
+	Admin_ReadCheckpoint_FullMethodName     = "/broker.admin.Admin/ReadCheckpoint"
+	Admin_DeleteCheckpoint_FullMethodName   = "/broker.admin.Admin/DeleteCheckpoint"
+	Admin_ReadLog_FullMethodName            = "/broker.admin.Admin/ReadLog"
+	Admin_RecordBackup_FullMethodName       = "/broker.admin.Admin/RecordBackup"
 )
 
 // AdminClient is the client API for Admin service.
@@ -133,6 +138,19 @@ type AdminClient interface {
 	ChangeAccess(ctx context.Context, in *ChangeAccessRequest, opts ...grpc.CallOption) (*ChangeAccessResponse, error)
 	// Returns whether the caller, or another principal, may do something.
 	CheckAccess(ctx context.Context, in *CheckAccessRequest, opts ...grpc.CallOption) (*CheckAccessResponse, error)
+	// Freezes this node's replica of a shard for a backup, with everything acknowledged before the call. The node deletes the checkpoint
+	// if nothing reads it for ten minutes, or if its disk is nearly full. Errors: UNAVAILABLE (REPLICA_UNAVAILABLE) without a replica,
+	// FAILED_PRECONDITION (BACKUP_REFUSED).
+	CreateCheckpoint(ctx context.Context, in *CreateCheckpointRequest, opts ...grpc.CallOption) (*Checkpoint, error)
+	// Reads up to 1 MiB of a file of a checkpoint, at the node that has it. Errors: NOT_FOUND (CHECKPOINT_NOT_FOUND).
+	ReadCheckpoint(ctx context.Context, in *ReadCheckpointRequest, opts ...grpc.CallOption) (*ReadCheckpointResponse, error)
+	// Deletes a checkpoint, if this node still has it.
+	DeleteCheckpoint(ctx context.Context, in *DeleteCheckpointRequest, opts ...grpc.CallOption) (*DeleteCheckpointResponse, error)
+	// Reads committed entries from this node's replica of a shard. The log does not wait for its readers. Errors: NOT_FOUND
+	// (LOG_DROPPED) if the replica no longer has the next entry.
+	ReadLog(ctx context.Context, in *ReadLogRequest, opts ...grpc.CallOption) (*ReadLogResponse, error)
+	// Records up to which time a backup can restore the cluster. Every node exports the latest such time as a metric.
+	RecordBackup(ctx context.Context, in *RecordBackupRequest, opts ...grpc.CallOption) (*RecordBackupResponse, error)
 }
 
 type adminClient struct {
@@ -443,6 +461,56 @@ func (c *adminClient) CheckAccess(ctx context.Context, in *CheckAccessRequest, o
 	return out, nil
 }
 
+func (c *adminClient) CreateCheckpoint(ctx context.Context, in *CreateCheckpointRequest, opts ...grpc.CallOption) (*Checkpoint, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Checkpoint)
+	err := c.cc.Invoke(ctx, Admin_CreateCheckpoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) ReadCheckpoint(ctx context.Context, in *ReadCheckpointRequest, opts ...grpc.CallOption) (*ReadCheckpointResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadCheckpointResponse)
+	err := c.cc.Invoke(ctx, Admin_ReadCheckpoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) DeleteCheckpoint(ctx context.Context, in *DeleteCheckpointRequest, opts ...grpc.CallOption) (*DeleteCheckpointResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteCheckpointResponse)
+	err := c.cc.Invoke(ctx, Admin_DeleteCheckpoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) ReadLog(ctx context.Context, in *ReadLogRequest, opts ...grpc.CallOption) (*ReadLogResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadLogResponse)
+	err := c.cc.Invoke(ctx, Admin_ReadLog_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) RecordBackup(ctx context.Context, in *RecordBackupRequest, opts ...grpc.CallOption) (*RecordBackupResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RecordBackupResponse)
+	err := c.cc.Invoke(ctx, Admin_RecordBackup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AdminServer is the server API for Admin service.
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
@@ -523,6 +591,19 @@ type AdminServer interface {
 	ChangeAccess(context.Context, *ChangeAccessRequest) (*ChangeAccessResponse, error)
 	// Returns whether the caller, or another principal, may do something.
 	CheckAccess(context.Context, *CheckAccessRequest) (*CheckAccessResponse, error)
+	// Freezes this node's replica of a shard for a backup, with everything acknowledged before the call. The node deletes the checkpoint
+	// if nothing reads it for ten minutes, or if its disk is nearly full. Errors: UNAVAILABLE (REPLICA_UNAVAILABLE) without a replica,
+	// FAILED_PRECONDITION (BACKUP_REFUSED).
+	CreateCheckpoint(context.Context, *CreateCheckpointRequest) (*Checkpoint, error)
+	// Reads up to 1 MiB of a file of a checkpoint, at the node that has it. Errors: NOT_FOUND (CHECKPOINT_NOT_FOUND).
+	ReadCheckpoint(context.Context, *ReadCheckpointRequest) (*ReadCheckpointResponse, error)
+	// Deletes a checkpoint, if this node still has it.
+	DeleteCheckpoint(context.Context, *DeleteCheckpointRequest) (*DeleteCheckpointResponse, error)
+	// Reads committed entries from this node's replica of a shard. The log does not wait for its readers. Errors: NOT_FOUND
+	// (LOG_DROPPED) if the replica no longer has the next entry.
+	ReadLog(context.Context, *ReadLogRequest) (*ReadLogResponse, error)
+	// Records up to which time a backup can restore the cluster. Every node exports the latest such time as a metric.
+	RecordBackup(context.Context, *RecordBackupRequest) (*RecordBackupResponse, error)
 	mustEmbedUnimplementedAdminServer()
 }
 
@@ -622,6 +703,21 @@ func (UnimplementedAdminServer) ChangeAccess(context.Context, *ChangeAccessReque
 }
 func (UnimplementedAdminServer) CheckAccess(context.Context, *CheckAccessRequest) (*CheckAccessResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CheckAccess not implemented")
+}
+func (UnimplementedAdminServer) CreateCheckpoint(context.Context, *CreateCheckpointRequest) (*Checkpoint, error) {
+	return nil, status.Error(codes.Unimplemented, "method CreateCheckpoint not implemented")
+}
+func (UnimplementedAdminServer) ReadCheckpoint(context.Context, *ReadCheckpointRequest) (*ReadCheckpointResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadCheckpoint not implemented")
+}
+func (UnimplementedAdminServer) DeleteCheckpoint(context.Context, *DeleteCheckpointRequest) (*DeleteCheckpointResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteCheckpoint not implemented")
+}
+func (UnimplementedAdminServer) ReadLog(context.Context, *ReadLogRequest) (*ReadLogResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadLog not implemented")
+}
+func (UnimplementedAdminServer) RecordBackup(context.Context, *RecordBackupRequest) (*RecordBackupResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecordBackup not implemented")
 }
 func (UnimplementedAdminServer) mustEmbedUnimplementedAdminServer() {}
 func (UnimplementedAdminServer) testEmbeddedByValue()               {}
@@ -1184,6 +1280,96 @@ func _Admin_CheckAccess_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_CreateCheckpoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CreateCheckpointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).CreateCheckpoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_CreateCheckpoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).CreateCheckpoint(ctx, req.(*CreateCheckpointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_ReadCheckpoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadCheckpointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).ReadCheckpoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_ReadCheckpoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).ReadCheckpoint(ctx, req.(*ReadCheckpointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_DeleteCheckpoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteCheckpointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).DeleteCheckpoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_DeleteCheckpoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).DeleteCheckpoint(ctx, req.(*DeleteCheckpointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_ReadLog_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadLogRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).ReadLog(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_ReadLog_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).ReadLog(ctx, req.(*ReadLogRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_RecordBackup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RecordBackupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).RecordBackup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_RecordBackup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).RecordBackup(ctx, req.(*RecordBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Admin_ServiceDesc is the grpc.ServiceDesc for Admin service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1310,6 +1496,26 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CheckAccess",
 			Handler:    _Admin_CheckAccess_Handler,
+		},
+		{
+			MethodName: "CreateCheckpoint",
+			Handler:    _Admin_CreateCheckpoint_Handler,
+		},
+		{
+			MethodName: "ReadCheckpoint",
+			Handler:    _Admin_ReadCheckpoint_Handler,
+		},
+		{
+			MethodName: "DeleteCheckpoint",
+			Handler:    _Admin_DeleteCheckpoint_Handler,
+		},
+		{
+			MethodName: "ReadLog",
+			Handler:    _Admin_ReadLog_Handler,
+		},
+		{
+			MethodName: "RecordBackup",
+			Handler:    _Admin_RecordBackup_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -336,6 +336,9 @@ spec:
     - from:
         - podSelector:
             matchLabels:
+              app.kubernetes.io/name: raftbroker-backup
+        - podSelector:
+            matchLabels:
               app.kubernetes.io/name: raftbroker-test
       ports:
         - {port: grpc}
