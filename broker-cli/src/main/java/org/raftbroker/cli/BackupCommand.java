@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.Backup;
 import org.raftbroker.backup.BackupException;
@@ -30,6 +32,8 @@ final class BackupCommand {
 
   /** How often a backup that follows the log tells the cluster how far it has come. */
   private static final Duration REPORT_PERIOD = Duration.ofSeconds(10);
+
+  private static final Duration GAP_CHECK_PERIOD = Duration.ofSeconds(1);
 
   /** With less, a node would give up a checkpoint between two turns of its shard. */
   private static final long MIN_BYTES_PER_SECOND = 1 << 20;
@@ -99,7 +103,8 @@ final class BackupCommand {
       if (plan.follow) {
         follow(repository, plan, first);
       } else {
-        conclude(repository, plan, first);
+        report(first.log());
+        prune(repository, plan, first);
       }
     }
   }
@@ -108,7 +113,8 @@ final class BackupCommand {
       throws IOException, InterruptedException {
     BackupNodes nodes = BackupNodes.find(parent.servers());
     BackupRun.Result result =
-        new BackupRun(nodes, repository, plan.bytesPerSecond, parent.terminal).create(plan.follow);
+        new BackupRun(nodes, repository, plan.bytesPerSecond, parent.terminal)
+            .create(plan.follow, plan.keep);
     parent.print(
         "backup %s: %s, of which %s were sent"
             .formatted(
@@ -124,17 +130,16 @@ final class BackupCommand {
     return result;
   }
 
-  private void conclude(Repository repository, Plan plan, BackupRun.Result backup)
-      throws IOException, InterruptedException {
-    report(backup.log().storedUntil());
+  private void prune(Repository repository, Plan plan, BackupRun.Result newest) throws IOException {
     if (plan.keep != null) {
       // By the cluster's clock, because this machine's may be wrong.
-      printDeleted(repository.prune(backup.time().minus(plan.keep)));
+      printDeleted(repository.prune(newest.time().minus(plan.keep)));
     }
   }
 
-  private void report(Instant until) throws InterruptedException {
-    var request = RecordBackupRequest.newBuilder().setUntilMillis(until.toEpochMilli()).build();
+  private void report(LogCopy log) throws InterruptedException {
+    var request =
+        RecordBackupRequest.newBuilder().setUntilMillis(log.storedUntil().toEpochMilli()).build();
     var unused =
         parent.servers().change(AdminGrpc.getRecordBackupMethod(), request, RetryPolicy.ALWAYS);
   }
@@ -143,35 +148,51 @@ final class BackupCommand {
   private void follow(Repository repository, Plan plan, BackupRun.Result first)
       throws InterruptedException {
     Duration every = plan.every == null ? Duration.ofHours(1) : plan.every;
-    BackupRun.Result current = first;
-    long begunNanos = System.nanoTime();
-    boolean isConcluded = false;
+    AtomicReference<LogCopy> current = new AtomicReference<>(first.log());
+    Thread reporter = new Thread(() -> keepReporting(current), "report");
+    reporter.setDaemon(true);
+    reporter.start();
+    attempt(() -> prune(repository, plan, first));
     while (true) {
-      try {
-        String end = current.log().end();
-        if (end != null) {
-          parent.terminal.note(
-              "warning: the log has a gap after %s: %s"
-                  .formatted(current.log().storedUntil(), end));
-        }
-        if (end != null || System.nanoTime() - begunNanos >= every.toNanos()) {
-          BackupRun.Result next = backUp(repository, plan);
-          current.log().closeAfter(next.time());
-          current = next;
-          begunNanos = System.nanoTime();
-          isConcluded = false;
-        }
-        if (isConcluded) {
-          report(current.log().storedUntil());
-        } else {
-          isConcluded = true; // a prune that fails waits for the next backup
-          conclude(repository, plan, current);
-        }
-      } catch (IOException e) {
-        parent.terminal.note("warning: " + BackupException.text(e) + "; retrying");
-      } catch (Failure e) {
-        parent.terminal.note("warning: " + e.text() + "; retrying");
+      LogCopy log = Objects.requireNonNull(current.get());
+      long dueNanos = System.nanoTime() + every.toNanos();
+      while (!log.hasGap() && System.nanoTime() - dueNanos < 0) {
+        Thread.sleep(GAP_CHECK_PERIOD.toMillis());
       }
+      while (log.equals(current.get())) {
+        attempt(
+            () -> {
+              BackupRun.Result next = backUp(repository, plan);
+              log.closeAfter(next.time());
+              current.set(next.log());
+              prune(repository, plan, next);
+            });
+      }
+    }
+  }
+
+  private void keepReporting(AtomicReference<LogCopy> current) {
+    try {
+      while (true) {
+        attempt(() -> report(Objects.requireNonNull(current.get())));
+        Thread.sleep(REPORT_PERIOD.toMillis());
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private interface Step {
+    void run() throws IOException, InterruptedException;
+  }
+
+  /** Runs a step; if it fails, warns and pauses. */
+  private void attempt(Step step) throws InterruptedException {
+    try {
+      step.run();
+    } catch (IOException | Failure e) {
+      String why = e instanceof IOException io ? BackupException.text(io) : e.getMessage();
+      parent.terminal.note("warning: " + why + "; retrying");
       Thread.sleep(REPORT_PERIOD.toMillis());
     }
   }

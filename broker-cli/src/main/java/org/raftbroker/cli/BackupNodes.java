@@ -36,6 +36,9 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
 
   static BackupNodes find(Servers servers) throws InterruptedException {
     ClusterView view = ClusterSurvey.of(servers);
+    if (!view.isPlaced()) {
+      throw unavailable("no reachable node knows the cluster map yet");
+    }
     List<Node> nodes = new ArrayList<>();
     for (ClusterView.MemberView member : view.members()) {
       if (member.description() != null) {
@@ -66,13 +69,13 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
                     .thenComparing(node -> node.has(shard, Replica.Role.LEADER)))
             .toList();
     if (with.isEmpty()) {
-      throw new Failure(
-          "UNAVAILABLE",
-          "REPLICA_UNAVAILABLE",
-          "no reachable node has a working replica of shard " + shard,
-          ExitCode.UNAVAILABLE);
+      throw unavailable("no reachable node has a working replica of shard " + shard);
     }
     return with;
+  }
+
+  private static Failure unavailable(String why) {
+    return new Failure("UNAVAILABLE", "REPLICA_UNAVAILABLE", why, ExitCode.UNAVAILABLE);
   }
 
   /** An answer, and the node that gave it. */
@@ -101,7 +104,9 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
 
   <Q, A> A call(String address, MethodDescriptor<Q, A> method, Q request)
       throws InterruptedException {
-    long millis = Math.max(MIN_TIMEOUT.toMillis(), servers.timeout().toMillis());
+    // The log of other replicas moves on while a frozen node is awaited.
+    boolean isUrgent = method.equals(AdminGrpc.getReadLogMethod());
+    long millis = Math.max(isUrgent ? 0 : MIN_TIMEOUT.toMillis(), servers.timeout().toMillis());
     try {
       return ClientCalls.blockingUnaryCall(
           servers.client().channel(address),

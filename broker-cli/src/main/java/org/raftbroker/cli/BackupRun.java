@@ -3,6 +3,7 @@ package org.raftbroker.cli;
 import com.google.common.util.concurrent.RateLimiter;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -54,48 +55,92 @@ final class BackupRun {
     this.terminal = terminal;
   }
 
-  /** Creates the backup; with {@code follow}, its log continues to grow. */
-  Result create(boolean follow) throws IOException, InterruptedException {
+  /**
+   * Creates the backup.
+   *
+   * @param follow whether its log continues to grow
+   * @param keep if the repository fails, perhaps because it is full, older backups are pruned
+   */
+  Result create(boolean follow, @Nullable Duration keep) throws IOException, InterruptedException {
     Manifest previous = previous();
-    LogCopy log = null;
     try {
       Manifest manifest = takeCheckpoints(previous);
-      List<Checkpoint> taken = checkpoints.stream().map(Answer::value).toList();
+      requireSameCluster(manifest, previous);
       Instant time =
           Instant.ofEpochMilli(
-              taken.stream().mapToLong(Checkpoint::getTimeMillis).max().orElseThrow());
-      Set<String> stored = repository.begin(time, manifest);
-      log = new LogCopy(nodes, repository, time, taken, text -> terminal.note("warning: " + text));
+              checkpoints.stream()
+                  .mapToLong(one -> one.value().getTimeMillis())
+                  .max()
+                  .orElseThrow());
+      try {
+        return write(time, manifest, follow);
+      } catch (IOException e) {
+        makeRoom(time, keep, e);
+        throw e;
+      }
+    } finally {
+      deleteCheckpoints();
+    }
+  }
+
+  /** An empty cluster with the old name would otherwise supersede and prune the real backups. */
+  private void requireSameCluster(Manifest manifest, @Nullable Manifest previous)
+      throws BackupException {
+    if (previous != null && !previous.getClusterId().equals(manifest.getClusterId())) {
+      throw new BackupException(
+          ("%s has backups of the cluster \"%s\" with the id %s, but this one has the id %s; give"
+                  + " each cluster its own target, also after a restore")
+              .formatted(
+                  repository,
+                  previous.getCluster(),
+                  previous.getClusterId(),
+                  manifest.getClusterId()));
+    }
+  }
+
+  private Result write(Instant time, Manifest manifest, boolean follow)
+      throws IOException, InterruptedException {
+    Set<String> stored = repository.begin(time, manifest);
+    List<Checkpoint> taken = checkpoints.stream().map(Answer::value).toList();
+    LogCopy log = new LogCopy(nodes, repository, time, taken, this::warn);
+    try {
       log.reachBackup();
       if (follow) {
         log.startFollowing(); // now, because nodes keep little of their log
       }
       long sentBytes = copy(missing(manifest, stored));
       repository.finish(time, manifest);
-      Result result = new Result(time, Backup.bytes(manifest), sentBytes, log);
-      log = null;
-      return result;
-    } finally {
-      if (log != null) {
-        log.close();
-      }
-      deleteCheckpoints();
+      return new Result(time, Backup.bytes(manifest), sentBytes, log);
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      log.close();
+      throw e;
     }
+  }
+
+  private void makeRoom(Instant failed, @Nullable Duration keep, IOException failure) {
+    try {
+      repository.abandon(failed);
+      if (keep != null) {
+        repository
+            .prune(failed.minus(keep))
+            .forEach(time -> warn("deleted the old backup " + time));
+      }
+    } catch (IOException e) {
+      failure.addSuppressed(e);
+    }
+  }
+
+  private void warn(String text) {
+    terminal.note("warning: " + text);
   }
 
   /** Returns the newest backup's manifest; null if there is none that can be read. */
   private @Nullable Manifest previous() throws IOException {
     NavigableSet<Instant> times = repository.times();
     try {
-      Manifest previous = times.isEmpty() ? null : repository.backup(times.last()).manifest();
-      if (previous != null && !previous.getCluster().equals(nodes.cluster())) {
-        throw new BackupException(
-            "%s has backups of the cluster \"%s\", not of \"%s\"; give each cluster its own target"
-                .formatted(repository, previous.getCluster(), nodes.cluster()));
-      }
-      return previous;
+      return times.isEmpty() ? null : repository.backup(times.last()).manifest();
     } catch (BackupException.Damaged e) {
-      terminal.note("warning: " + e.getMessage());
+      warn(BackupException.text(e));
       return null;
     }
   }
@@ -115,6 +160,7 @@ final class BackupRun {
               AdminGrpc.getCreateCheckpointMethod(),
               CreateCheckpointRequest.newBuilder().setShard(shard).build());
       checkpoints.add(checkpoint);
+      manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy finds a shard of another
       ShardFiles.Builder files = manifest.addShardsBuilder().setMemberId(checkpoint.node().id());
       for (CheckpointFile file : checkpoint.value().getFilesList()) {
         files

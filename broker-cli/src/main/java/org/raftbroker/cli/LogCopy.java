@@ -48,7 +48,7 @@ final class LogCopy implements AutoCloseable {
 
   private volatile Instant storedUntil = Instant.EPOCH;
   private volatile Instant neededUntil = Instant.MAX;
-  private volatile @Nullable String end;
+  private volatile boolean hasGap;
 
   LogCopy(
       BackupNodes nodes,
@@ -91,9 +91,9 @@ final class LogCopy implements AutoCloseable {
     return storedUntil;
   }
 
-  /** Returns why it has stopped following; null if it has not. */
-  @Nullable String end() {
-    return end;
+  /** Returns whether it has stopped following, because it cannot get the next entries. */
+  boolean hasGap() {
+    return hasGap;
   }
 
   private void follow() {
@@ -107,9 +107,11 @@ final class LogCopy implements AutoCloseable {
         problem = now;
       }
     } catch (InterruptedException closed) {
-      end = "it was closed";
+      Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
-      end = e instanceof Failure failure ? failure.text() : e.toString();
+      String why = e instanceof Failure failure ? failure.text() : e.toString();
+      warnings.accept("the log has a gap after %s: %s".formatted(storedUntil, why));
+      hasGap = true;
     }
   }
 
@@ -154,7 +156,7 @@ final class LogCopy implements AutoCloseable {
   private boolean read(int shard) throws InterruptedException {
     ReadLogRequest request =
         ReadLogRequest.newBuilder()
-            .setClusterId(checkpoints.get(shard).getClusterId())
+            .setClusterId(checkpoints.get(0).getClusterId())
             .setShard(shard)
             .setAfterIndex(lastIndex[shard])
             .build();

@@ -181,11 +181,13 @@ final class ControlPlane implements AutoCloseable {
       }
 
       @Override
+      public boolean restore(String point) throws IOException {
+        return restore.stage(point);
+      }
+
+      @Override
       public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint)
           throws IOException {
-        if (!restorePoint.isEmpty()) {
-          restore.stage(restorePoint);
-        }
         // The map that others have may have moved on during a restore.
         ratis.bootstrap(firstDisks, firstMap(config).placements(), restorePoint, listener);
       }

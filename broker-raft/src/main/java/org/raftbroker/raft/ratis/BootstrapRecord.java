@@ -132,7 +132,9 @@ final class BootstrapRecord {
     firstDisks = new TreeMap<>(disks);
     firstVoters.putAll(firstVotersByShard);
     pending.addAll(firstVotersByShard.keySet());
-    write(State.BOOTSTRAPPED, ClusterId.of(disks), FeatureLevel.supported());
+    // A restored cluster keeps the level of its backup, which the node learns when it registers.
+    int firstLevel = restored.isEmpty() ? FeatureLevel.supported() : FeatureLevel.FIRST;
+    write(State.BOOTSTRAPPED, ClusterId.of(disks), firstLevel);
   }
 
   /** Returns the backup with which the cluster began; empty if none, or if this disk came later. */

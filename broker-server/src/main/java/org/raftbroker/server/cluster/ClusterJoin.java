@@ -57,7 +57,9 @@ public final class ClusterJoin {
     /** Chooses the backup to restore, if any, given the choices of the other first members. */
     void chooseRestorePoint(List<String> others) throws IOException;
 
-    /** Starts the first replicas; a restore may take hours. */
+    /** Restores the first replicas, which may take hours; returns false if that is done already. */
+    boolean restore(String point) throws IOException;
+
     void bootstrap(SortedMap<String, String> firstDisks, String restorePoint) throws IOException;
 
     /** Joins an existing cluster with an empty disk. */
@@ -148,6 +150,9 @@ public final class ClusterJoin {
     }
     Decision decision = decide(firstMembers);
     if (decision instanceof Begin begin) {
+      if (!begin.restorePoint().isEmpty() && disk.restore(begin.restorePoint())) {
+        return; // the next step decides again, because a disk may have been replaced meanwhile
+      }
       disk.bootstrap(begin.firstDisks(), begin.restorePoint());
       log.atInfo()
           .addKeyValue("firstMembers", begin.firstDisks().keySet())
@@ -226,7 +231,12 @@ public final class ClusterJoin {
       registered = true;
       waitsFor = null;
     } catch (ExecutionException | TimeoutException e) {
-      wait("the cluster map cannot be changed now: " + rootMessage(e));
+      wait(
+          "the cluster map cannot be changed now: "
+              + rootMessage(e)
+              + (disk.clusterId().isEmpty()
+                  ? "; if a new cluster has replaced the one that this node found, restart the node"
+                  : ""));
     }
   }
 

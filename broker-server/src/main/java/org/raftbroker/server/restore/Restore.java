@@ -53,6 +53,7 @@ public final class Restore {
   private volatile @Nullable String progress;
   private @Nullable BackupException failure;
   private long failedNanos;
+  private String staged = "";
 
   private interface Step {
     void run(Repository repository) throws IOException;
@@ -111,18 +112,33 @@ public final class Restore {
     }
   }
 
-  /** Restores the point on which the first members have agreed. Blocks, perhaps for hours. */
-  public void stage(String agreed) throws IOException {
+  /**
+   * Restores the point on which the first members have agreed. Blocks, perhaps for hours.
+   *
+   * @return false if that was done already
+   */
+  public boolean stage(String agreed) throws IOException {
+    if (agreed.equals(staged)) {
+      return false;
+    }
     if (config.from().isEmpty()) {
       throw new BackupException(
           "the other nodes have restored the backup " + agreed + "; set restore.from here, too");
     }
     RestorePoint point = RestorePoint.parse(agreed);
+    if (config.until() != null && !point.until().equals(config.until())) {
+      throw new BackupException(
+          "the other nodes have restored the backup %s, but restore.until is %s here; change it, or empty all nodes"
+              .formatted(agreed, config.until()));
+    }
+    staged = "";
     attempt(repository -> stage(repository, point));
+    staged = agreed;
     log.atInfo()
         .addKeyValue("backup", point.backup())
         .addKeyValue("until", point.until())
         .log("backup restored; groups are paused");
+    return true;
   }
 
   private void attempt(Step step) throws IOException {

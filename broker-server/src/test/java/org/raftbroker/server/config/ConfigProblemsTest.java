@@ -59,7 +59,7 @@ class ConfigProblemsTest {
             GOOD + "kafka: {brokers: 3}\n",
             "line 11: unknown key kafka; known sections: cluster, node, listen, security, membership,"
                 + " groupCommit, raft, store, disk, archive, cassandra, postgres, delivery, limits,"
-                + " placement, upgrade, http, tracing, shutdown"),
+                + " placement, upgrade, restore, http, tracing, shutdown"),
         file(
             "key unlike any",
             GOOD + "shutdown: {xyz: 1}\n",

@@ -27,6 +27,10 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
 
   /** Returns the latest moment that it restores. */
   public Instant until() {
+    return until(time, log);
+  }
+
+  static Instant until(Instant time, List<Segment> log) {
     Instant last = log.isEmpty() ? time : log.get(log.size() - 1).until;
     return last.isAfter(time) ? last : time;
   }

@@ -16,8 +16,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.Backup.Segment;
 import org.raftbroker.proto.backup.LogSegment;
@@ -31,7 +34,7 @@ import org.raftbroker.proto.backup.StoredFile;
  *
  * <pre>
  * backups/TIME            the manifest of a backup
- * unfinished/TIME         that of a backup which is being written or deleted; protects its files
+ * unfinished/TIME         that of a backup which is being written; protects its files
  * files/TAG.N             part N of a file of a checkpoint; backups share them
  * logs/TIME/NUMBER-UNTIL  a segment of a backup's log
  * </pre>
@@ -114,37 +117,49 @@ public final class Repository implements AutoCloseable {
     if (!manifest.getUnknownFields().asMap().isEmpty()) {
       throw new BackupException("a newer version wrote backup " + time + "; use that version");
     }
+    return new Backup(time, manifest, log(time));
+  }
+
+  private List<Segment> log(Instant backup) throws IOException {
     List<Segment> log = new ArrayList<>();
-    for (String name : store.list(logOf(time))) {
+    for (String name : store.list(logOf(backup))) {
       if (name.matches("[0-9]{10}-" + TIME_SHAPE)) {
         String[] parts = name.split("-", 2);
         log.add(new Segment(Long.parseLong(parts[0]), TIME.parse(parts[1], Instant::from)));
       }
     }
-    return new Backup(time, manifest, log);
+    return log;
   }
 
   /**
    * Returns how to restore the cluster as it was at a moment.
    *
-   * @param moment null for the latest that the newest backup has
+   * @param moment null for the latest that any backup has. That need not be the newest backup,
+   *     because an older one may still follow the log
    * @throws BackupException if no backup has the moment; it names the nearest ones that exist
    */
   public RestorePoint point(@Nullable Instant moment) throws IOException {
     NavigableSet<Instant> times = requireTimes();
-    Instant time = moment == null ? times.last() : times.floor(moment);
-    if (time == null) {
-      throw new BackupException(
-          "no backup in %s has %s; the earliest is %s".formatted(location, moment, times.first()));
+    RestorePoint furthest = null;
+    for (Instant time : (moment == null ? times : times.headSet(moment, true)).descendingSet()) {
+      Instant until = Backup.until(time, log(time));
+      if (moment != null && !until.isBefore(moment)) {
+        return new RestorePoint(time, moment);
+      }
+      if (furthest == null || until.isAfter(furthest.until())) {
+        furthest = new RestorePoint(time, until);
+      }
     }
-    Instant until = backup(time).until();
-    if (moment != null && moment.isAfter(until)) {
-      Instant next = times.higher(time);
-      throw new BackupException(
-          "no backup in %s has %s; the nearest is %s%s"
-              .formatted(location, moment, until, next == null ? "" : " or " + next));
+    if (moment == null) {
+      return Objects.requireNonNull(furthest);
     }
-    return new RestorePoint(time, moment == null ? until : moment);
+    String nearest =
+        Stream.of(furthest == null ? null : furthest.until(), times.higher(moment))
+            .filter(Objects::nonNull)
+            .map(Instant::toString)
+            .collect(Collectors.joining(" or "));
+    throw new BackupException(
+        "no backup in %s has %s; the nearest is %s".formatted(location, moment, nearest));
   }
 
   /** Begins a backup, and returns the names of the parts that need not be put again. */
@@ -155,12 +170,28 @@ public final class Repository implements AutoCloseable {
 
   /** Makes a backup visible, after its parts and the first segments of its log were put. */
   public void finish(Instant time, Manifest manifest) throws IOException {
-    if (!store.list(FILES).containsAll(partNames(manifest))) {
+    if (!timesIn(UNFINISHED).contains(time)
+        || !store.list(FILES).containsAll(partNames(manifest))) {
       throw new BackupException(
           "files of backup %s were deleted while it was written; create it again".formatted(time));
     }
     put(BACKUPS + TIME.format(time), manifest.toByteString());
     store.delete(UNFINISHED + TIME.format(time));
+  }
+
+  /** Gives up a backup that was begun. Its parts stay until {@link #prune}. */
+  public void abandon(Instant time) throws IOException {
+    if (!times().contains(time)) { // its writer may have failed after the last step that counts
+      deleteLog(time);
+    }
+    store.delete(UNFINISHED + TIME.format(time));
+  }
+
+  /** Deletes from the end, so that an interruption leaves a shorter log, not a broken one. */
+  private void deleteLog(Instant backup) throws IOException {
+    for (String segment : new TreeSet<>(store.list(logOf(backup))).descendingSet()) {
+      store.delete(logOf(backup) + segment);
+    }
   }
 
   public void put(Part part, ByteString content) throws IOException {
@@ -181,7 +212,7 @@ public final class Repository implements AutoCloseable {
 
   /**
    * Deletes the backups that restore no moment from {@code earliest} on, except the newest, and the
-   * files that no other backup has.
+   * files that no other backup has. Writes nothing, so it works on a full disk.
    *
    * @return the times of the deleted backups
    */
@@ -189,28 +220,29 @@ public final class Repository implements AutoCloseable {
     // In the order in which a backup is written, so that one in progress keeps its files.
     Set<String> unused = store.list(FILES);
     NavigableSet<Instant> unfinished = timesIn(UNFINISHED);
-    NavigableSet<Instant> kept = requireTimes();
-    Instant last = kept.floor(earliest);
-    boolean isLastNeeded =
-        last != null && (last.equals(kept.last()) || !backup(last).until().isBefore(earliest));
-    List<Instant> old = last == null ? List.of() : List.copyOf(kept.headSet(last, !isLastNeeded));
-    old.forEach(kept::remove);
-    for (Instant time : kept) {
-      unused.removeAll(partNames(backup(time).manifest()));
+    NavigableSet<Instant> finished = requireTimes();
+    Instant furthest = point(null).backup();
+    List<Instant> old = new ArrayList<>();
+    for (Instant time : finished) {
+      boolean isNewest = time.equals(furthest) || time.equals(finished.last());
+      if (!isNewest
+          && time.isBefore(earliest)
+          && Backup.until(time, log(time)).isBefore(earliest)) {
+        old.add(time);
+      } else {
+        unused.removeAll(partNames(backup(time).manifest()));
+      }
     }
-    for (Instant time : unfinished.tailSet(kept.first(), false)) {
-      unused.removeAll(partNames(Manifest.parseFrom(get(UNFINISHED + TIME.format(time)))));
+    for (Instant time : unfinished) {
+      if (time.isBefore(earliest) && time.isBefore(finished.last())) {
+        abandon(time);
+      } else {
+        unused.removeAll(partNames(Manifest.parseFrom(get(UNFINISHED + TIME.format(time)))));
+      }
     }
     for (Instant time : old) {
-      put(UNFINISHED + TIME.format(time), ByteString.EMPTY); // the next call can continue
+      deleteLog(time);
       store.delete(BACKUPS + TIME.format(time));
-      unfinished.add(time);
-    }
-    for (Instant time : unfinished.headSet(kept.first(), false)) {
-      for (String segment : store.list(logOf(time))) {
-        store.delete(logOf(time) + segment);
-      }
-      store.delete(UNFINISHED + TIME.format(time));
     }
     for (String part : unused) {
       if (part.matches("[0-9a-f]+\\.[0-9]+")) { // the directory may have files of others
@@ -238,7 +270,11 @@ public final class Repository implements AutoCloseable {
   }
 
   private void put(String name, ByteString content) throws IOException {
-    store.put(name, content.concat(hash(name, content)).toByteArray());
+    try {
+      store.put(name, content.concat(hash(name, content)).toByteArray());
+    } catch (IOException e) {
+      throw new BackupException("cannot write to " + location + ": " + BackupException.text(e), e);
+    }
   }
 
   private ByteString get(String name) throws IOException {

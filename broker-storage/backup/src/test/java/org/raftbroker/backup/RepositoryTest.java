@@ -38,9 +38,33 @@ final class RepositoryTest {
     assertThat(repository.point(at(15))).isEqualTo(new RestorePoint(at(10), at(15)));
     assertThat(repository.point(at(22))).isEqualTo(new RestorePoint(at(20), at(22)));
     assertThat(repository.point(null)).isEqualTo(new RestorePoint(at(40), at(40)));
-    assertThatThrownBy(() -> repository.point(at(5))).hasMessageEndingWith("earliest is " + at(10));
+    assertThatThrownBy(() -> repository.point(at(5))).hasMessageEndingWith("nearest is " + at(10));
     assertThatThrownBy(() -> repository.point(at(35)))
         .hasMessageEndingWith("nearest is " + at(30) + " or " + at(40));
+  }
+
+  /** A backup before an upgrade once made a restore ignore the log that was still followed. */
+  @Test
+  void aLaterBackupDoesNotHideTheLogOfAnEarlierOne() throws IOException {
+    finished(10, 30, "a");
+    finished(20, 20, "b");
+
+    assertThat(repository.point(null)).isEqualTo(new RestorePoint(at(10), at(30)));
+    assertThat(repository.point(at(25))).isEqualTo(new RestorePoint(at(10), at(25)));
+    assertThat(repository.prune(at(1_000))).isEmpty();
+  }
+
+  @Test
+  void aSlowBackupSurvivesThePruningOfAFasterOneOrElseFails() throws IOException {
+    Manifest slower = unfinished(5, 5, "b");
+    Manifest slow = unfinished(10, 10, "a");
+    finished(20, 20, "b");
+
+    assertThat(repository.prune(at(7))).isEmpty();
+
+    repository.finish(at(10), slow);
+    assertThat(new Verifier(repository).damage(at(10))).isEmpty();
+    assertThatThrownBy(() -> repository.finish(at(5), slower)).hasMessageContaining("were deleted");
   }
 
   @Test

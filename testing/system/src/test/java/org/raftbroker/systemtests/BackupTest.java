@@ -87,6 +87,9 @@ class BackupTest {
     assertThat(ctl(restored, "retention list")).contains("jobs.>");
     restored.client(1).publish("jobs.a", "job4");
 
+    assertThatThrownBy(() -> ctl(restored, "backup create " + backups))
+        .hasMessageContaining("give each cluster its own target");
+
     // A restored cluster restarts like any other, and replaces a disk without its backup.
     DirectoryTree.delete(Path.of(backups));
     restored.killAll();
