@@ -348,7 +348,7 @@ def backup_and_restore(installation):
     wait_until("the log is stored", lambda: json.loads(shell(follower).splitlines()[-1])["until"] > published)
 
     page("helm uninstall")
-    shell("kubectl -n raftbroker delete job/first persistentvolumeclaim/data-broker-{0,1,2}")
+    shell("kubectl -n raftbroker delete persistentvolumeclaim/data-broker-{0,1,2}")
     installation.apply(before + PAGE["restore setting"])
     await_nodes(3)
     require(brokerctl(f"fetch greetings {followed}").strip() == "followed", "the last message is lost")

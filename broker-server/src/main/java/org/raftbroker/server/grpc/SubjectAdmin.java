@@ -8,6 +8,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -140,9 +141,25 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   }
 
   private CompletableFuture<ListSubjectsResponse> list(Caller caller, ListSubjectsRequest request) {
-    return request.getOneLevel()
-        ? new SubjectLevel(part -> listAll(caller, part), request).read()
-        : listAll(caller, request);
+    Stream<Shard> awaited = request.getPageToken().isEmpty() ? shards.all().stream() : Stream.of();
+    return CompletableFuture.allOf(
+            awaited.map(SubjectAdmin::caughtUp).toArray(CompletableFuture[]::new))
+        .thenCompose(
+            done ->
+                request.getOneLevel()
+                    ? new SubjectLevel(part -> listAll(caller, part), request).read()
+                    : listAll(caller, request));
+  }
+
+  /** Waits for what was acknowledged. Without a majority, the replica's own list is the best. */
+  private static CompletableFuture<Void> caughtUp(Shard shard) {
+    return shard
+        .readBarrier()
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.reasonOf(failure) == Reason.NO_QUORUM
+                    ? CompletableFuture.completedFuture(null)
+                    : CompletableFuture.failedFuture(failure));
   }
 
   private CompletableFuture<ListSubjectsResponse> listAll(
