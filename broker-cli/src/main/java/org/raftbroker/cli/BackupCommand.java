@@ -157,7 +157,7 @@ final class BackupCommand {
       LogCopy log = Objects.requireNonNull(current.get());
       long dueNanos = System.nanoTime() + every.toNanos();
       while (!log.hasGap() && System.nanoTime() - dueNanos < 0) {
-        Thread.sleep(GAP_CHECK_PERIOD.toMillis());
+        Thread.sleep(GAP_CHECK_PERIOD.toMillis()); // a gap is rare, and polling is simple
       }
       while (log.equals(current.get())) {
         attempt(
@@ -175,7 +175,7 @@ final class BackupCommand {
     try {
       while (true) {
         attempt(() -> report(Objects.requireNonNull(current.get())));
-        Thread.sleep(REPORT_PERIOD.toMillis());
+        Thread.sleep(REPORT_PERIOD.toMillis()); // each report writes the cluster map
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -193,7 +193,7 @@ final class BackupCommand {
     } catch (IOException | Failure e) {
       String why = e instanceof IOException io ? BackupException.text(io) : e.getMessage();
       parent.terminal.note("warning: " + why + "; retrying");
-      Thread.sleep(REPORT_PERIOD.toMillis());
+      Thread.sleep(REPORT_PERIOD.toMillis()); // an outage must not be flooded with attempts
     }
   }
 

@@ -292,7 +292,7 @@ final class ClusterCommand implements Callable<Integer> {
             "a shard or the archive is unavailable; the cluster continues by itself, see 'brokerctl cluster'",
             ExitCode.UNAVAILABLE);
       }
-      Thread.sleep(FINALIZE_POLL_MILLIS);
+      Thread.sleep(FINALIZE_POLL_MILLIS); // the level can only be polled
     }
   }
 

@@ -99,7 +99,7 @@ final class LogCopy implements AutoCloseable {
   private void follow() {
     try {
       for (String problem = null; storedUntil.isBefore(neededUntil); ) {
-        Thread.sleep(PERIOD.toMillis());
+        Thread.sleep(PERIOD.toMillis()); // collects the entries of one segment
         String now = copyDespiteOutage(problem != null);
         if ((now == null) != (problem == null)) {
           warnings.accept(now == null ? "the log is copied again" : now + "; retrying");
