@@ -192,25 +192,6 @@ def install(installation):
     require("hello" in page("forward"), "the message was not fetched through the forwarded port")
 
 
-def upgrade_and_rollback(installation):
-    """Only one image exists, so a setting makes the new revision. RollingUpgradeTest changes the program."""
-    before = installation.file.read_text()
-    setting = {"helm": "  upgrade: {finalizeAfter: 30d}\n", "kustomize": "      - BROKER_UPGRADE_FINALIZEAFTER=30d\n"}
-    cluster_id = json.loads(brokerctl("--output json cluster"))["clusterId"]
-
-    def replace_all_nodes(change):
-        running = containers()
-        change()
-        await_nodes(3)
-        require(not containers() & running, "a container has not restarted")
-
-    replace_all_nodes(lambda: installation.apply(before + setting[installation.tool]))
-    installation.file.write_text(before)
-    replace_all_nodes(lambda: page("helm rollback" if installation.tool == "helm" else "kustomize apply"))
-    page("finalize")
-    require(cluster_id in brokerctl("cluster"), "the cluster has another id")
-
-
 def restart(_):
     running = containers()
     page("restart")
@@ -405,8 +386,27 @@ def cert_manager_renewal(_):
     await_renewal(lambda: shell(patch))
 
 
-STEPS = [install, upgrade_and_rollback, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
-STEPS += [reinstall, backup_and_restore, bad_update, production, cert_manager_renewal, restart]
+def upgrade_and_rollback(installation):
+    """Old, new, old, new, finalize. Comes last, because the old image cannot run afterwards."""
+    old = installation.file.read_text()
+    new = old + {"helm": "image: {tag: next}\n", "kustomize": "images: [{name: raftbroker, newTag: next}]\n"}[installation.tool]
+
+    def upgrade():
+        installation.apply(new)
+        require(await_nodes(3).count("-next") == 3, "a node has the old version")
+        wait_until("the cluster offers a rollback", lambda: "rollback possible until" in brokerctl("cluster"))
+
+    upgrade()
+    installation.file.write_text(old)
+    page("helm rollback" if installation.tool == "helm" else "kustomize apply")
+    require("-next" not in await_nodes(3), "a node has the new version")
+    upgrade()
+    page("finalize")
+    require("feature level 2" in await_nodes(3), "the level has not risen")
+
+
+STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
+STEPS += [reinstall, backup_and_restore, bad_update, production, cert_manager_renewal, restart, upgrade_and_rollback]
 
 
 def main(tool, *names):

@@ -70,7 +70,7 @@ class RollingUpgradeTest {
   @Test
   void clientsNoticeNothingAndTheWayBackEndsWithFinalizing(TestReporter reporter) throws Exception {
     Path old = ServerProgram.launcher();
-    Path next = NextVersion.build(directory.resolve("next"));
+    Path next = NextVersion.build(Repository.ROOT, directory.resolve("next"));
     List<String> nodes = Stream.of(1, 2, 3).map(this::address).toList();
     try (BrokerClient client =
             BrokerClient.builder(nodes.toArray(String[]::new)).timeout(BOUND).build();
