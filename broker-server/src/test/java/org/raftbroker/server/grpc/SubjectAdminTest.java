@@ -2,12 +2,15 @@ package org.raftbroker.server.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.reflect.Reflection;
 import com.google.protobuf.ByteString;
 import io.grpc.Status.Code;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -33,6 +36,7 @@ import org.raftbroker.proto.admin.PurgeSubjectRequest;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
+import org.raftbroker.raft.Shard;
 
 /** The operations on subjects, and their effects for clients. */
 @Tag("integration")
@@ -88,6 +92,31 @@ final class SubjectAdminTest {
       assertThat(refusal.reason()).isEqualTo("SUBJECT_EXISTS");
       assertThat(refusal.message()).contains("\"" + name + "\"");
     }
+  }
+
+  @Test
+  void aReplicaThatIsBehindListsWhatWasAcknowledged() {
+    node.close();
+    node =
+        TestNode.alone(directory.resolve("behind"), LimitsConfig.DEFAULT, SubjectAdminTest::behind);
+    publish("orders", "a");
+
+    assertThat(admin().listSubjects(ListSubjectsRequest.getDefaultInstance()).getSubjectsList())
+        .extracting(SubjectDescription::getSubject)
+        .containsExactly("orders");
+  }
+
+  /** Returns a shard that knows no subjects before its first read barrier. */
+  private static Shard behind(Shard shard) {
+    AtomicBoolean hasCaughtUp = new AtomicBoolean();
+    return Reflection.newProxy(
+        Shard.class,
+        (proxy, method, arguments) -> {
+          hasCaughtUp.compareAndSet(false, method.getName().equals("readBarrier"));
+          return method.getName().equals("subjects") && !hasCaughtUp.get()
+              ? CompletableFuture.completedFuture(List.of())
+              : method.invoke(shard, arguments);
+        });
   }
 
   @ParameterizedTest
