@@ -289,7 +289,7 @@ final class ClusterCommand implements Callable<Integer> {
         throw new Failure(
             "DEADLINE_EXCEEDED",
             "STILL_FINALIZING",
-            "a shard or the archive is unavailable; the cluster continues by itself, see 'brokerctl cluster'",
+            "the level has not risen yet; the cluster keeps trying, and 'brokerctl cluster' says why",
             ExitCode.UNAVAILABLE);
       }
       Thread.sleep(FINALIZE_POLL_MILLIS); // the level can only be polled

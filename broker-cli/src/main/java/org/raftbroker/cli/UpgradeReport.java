@@ -4,6 +4,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 
@@ -33,7 +34,11 @@ record UpgradeReport(ClusterDescription map) {
             until);
   }
 
-  Map<String, Object> json() {
+  /** Returns null if the node that answered does not know the cluster map. */
+  @Nullable Map<String, Object> json() {
+    if (map.getVersion() == 0) {
+      return null;
+    }
     return Json.object(
         "level", map.getLevel(),
         "targetLevel", map.getTargetLevel(),

@@ -2,7 +2,8 @@ package org.raftbroker.raft;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.raftbroker.message.FeatureLevel;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 
 /**
  * Knows where replicas are and what they can read, as far as this node has learned. Any thread;
@@ -16,9 +17,9 @@ public interface ReplicaDirectory {
    */
   List<String> replicas(int shard);
 
-  /** Returns a feature level that all shards have reached. */
-  default int level() {
-    return FeatureLevel.FIRST;
+  /** Returns why commands of a feature level must not be written now; null if they may. */
+  default @Nullable BrokerException refusal(int level) {
+    return null;
   }
 
   /** Returns a new list of the members other than {@code selfId} that have a replica of a shard. */

@@ -9,7 +9,6 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
@@ -143,8 +142,9 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public CompletableFuture<Long> submit(SingleCommand command) {
-    if (isAboveLevel(command)) {
-      return levelTooLow(command);
+    BrokerException tooNew = shared.directory.refusal(command.minLevel());
+    if (tooNew != null) {
+      return CompletableFuture.failedFuture(tooNew);
     }
     BrokerException refusal =
         command instanceof ReserveIds
@@ -153,15 +153,6 @@ public final class ReplicatedShard implements Shard {
     return refusal == null
         ? groupCommit.submit(command).thenApply(outcome -> outcome.id(0))
         : CompletableFuture.failedFuture(refusal);
-  }
-
-  private boolean isAboveLevel(Command command) {
-    return command.minLevel() > shared.directory.level();
-  }
-
-  private <T> CompletableFuture<T> levelTooLow(Command command) {
-    return CompletableFuture.failedFuture(
-        FeatureLevel.tooLow(command.minLevel(), shared.directory.level()));
   }
 
   /** Returns why no ids are given out now; null if they are. */
@@ -274,8 +265,9 @@ public final class ReplicatedShard implements Shard {
 
   /** Proposes a command that may be applied twice; fails if this node does not lead. */
   public CompletableFuture<Outcome> propose(Command command) {
-    return isAboveLevel(command)
-        ? levelTooLow(command)
+    BrokerException tooNew = shared.directory.refusal(command.minLevel());
+    return tooNew != null
+        ? CompletableFuture.failedFuture(tooNew)
         : entries.add(new Submission(Submission.NO_ORIGIN, 0, command));
   }
 

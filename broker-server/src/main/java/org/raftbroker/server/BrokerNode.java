@@ -6,9 +6,11 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -282,6 +284,9 @@ public final class BrokerNode {
     metrics.watch(membership);
     metrics.watch(config.node().dataDir(), budget.reserveBytes());
     metrics.watchBackup(() -> map.map().backupMillis());
+    metrics.watchUpgrade(
+        () -> map.isKnown() ? map.map().levels().level() : 0,
+        () -> map.map().levels().finalizeAtMillis());
     metrics.watchClock(clock::skewMillis);
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
@@ -362,6 +367,11 @@ public final class BrokerNode {
         .addKeyValue("raft", config.listen().raft())
         .addKeyValue("http", config.listen().http())
         .log("node started");
+  }
+
+  /** Completes with the reason if this node must stop, because its version is too old. */
+  CompletableFuture<String> tooOld() {
+    return controlPlane.join().tooOld();
   }
 
   private synchronized boolean checkReadiness() {
@@ -451,6 +461,7 @@ public final class BrokerNode {
     if (sharedStorage != null) {
       reasons.addAll(sharedStorage.problems());
     }
+    Optional.ofNullable(controlPlane.upgradeProblem()).ifPresent(reasons::add);
     return new Readiness(ready, reasons);
   }
 

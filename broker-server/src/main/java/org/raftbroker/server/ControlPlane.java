@@ -215,6 +215,11 @@ final class ControlPlane implements AutoCloseable {
     return restoring == null ? join.waitsFor() : restoring;
   }
 
+  /** Returns why an upgrade is stuck, as text for people; null unless this node finds one. */
+  @Nullable String upgradeProblem() {
+    return upgrade.problem();
+  }
+
   void start(Scheduler upkeep) {
     if (!config.restore().from().isEmpty()
         && !ratis.isUndecided()

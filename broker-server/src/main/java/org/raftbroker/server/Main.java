@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.server.config.ConfigException;
@@ -100,6 +99,7 @@ public final class Main implements Callable<Integer> {
   private final CompletableFuture<@Nullable BrokerNode> started = new CompletableFuture<>();
 
   private volatile Duration stopTimeout = ShutdownConfig.DEFAULT.timeout();
+  private volatile int codeAfterStop;
 
   public static void main(String[] args) {
     if (Runtime.getRuntime().availableProcessors() <= 2) {
@@ -178,8 +178,10 @@ public final class Main implements Callable<Integer> {
       System.out.println(dev.welcome(config));
     }
     started.complete(node);
-    new CountDownLatch(1).await(); // the shutdown hook ends the process
-    return 0;
+    String why = node.tooOld().join(); // usually, the shutdown hook ends the process first
+    log.atError().log("cannot continue: {}", why);
+    codeAfterStop = EXIT_FAILED;
+    return EXIT_FAILED;
   }
 
   private int forceNewCluster(NodeConfig config) {
@@ -259,7 +261,7 @@ public final class Main implements Callable<Integer> {
     int code = EXIT_FAILED;
     try {
       node.stop();
-      code = 0;
+      code = codeAfterStop;
     } catch (IOException | RuntimeException e) {
       log.atError().setCause(e).log("the node did not stop cleanly");
     } catch (InterruptedException e) {

@@ -47,8 +47,8 @@ final class SharedStorage {
 
   /** Migrates both databases to a feature level; fails while one is down. Any thread; blocks. */
   void raiseLevel(int level) {
+    catalog.raiseLevel(level); // first, because it keeps older versions from recovering shards
     archive.raiseLevel(level);
-    catalog.raiseLevel(level);
   }
 
   /** Returns the problems that an operator should know of. Any thread. */

@@ -86,16 +86,25 @@ public final class CommandCodec {
    */
   public static Entry decodeEntry(long term, long logIndex, ByteBuffer bytes) {
     try {
-      // Only the input of an immutable ByteString avoids copies.
-      CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
-      in.enableAliasing(true);
-      LogEntry entry = known(LogEntry.parseFrom(in));
+      LogEntry entry = known(parse(bytes));
       return new Entry(
           term, logIndex, entry.getLeaderTimeMillis(), fromProto(entry.getSubmissionsList()));
     } catch (IOException | RuntimeException e) {
       throw new IllegalStateException(
           "log entry " + logIndex + " cannot be decoded: " + e.getMessage(), e);
     }
+  }
+
+  /** Returns the leader's time of an encoded entry, also if a newer version wrote it. */
+  public static long leaderTimeMillis(ByteBuffer bytes) throws IOException {
+    return parse(bytes).getLeaderTimeMillis();
+  }
+
+  private static LogEntry parse(ByteBuffer bytes) throws IOException {
+    // Only the input of an immutable ByteString avoids copies.
+    CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
+    in.enableAliasing(true);
+    return LogEntry.parseFrom(in);
   }
 
   public static LogSubmissions toProto(List<Submission> submissions) {

@@ -1,6 +1,9 @@
 package org.raftbroker.raft.placement;
 
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Reason;
 
 /**
  * The cluster's {@link FeatureLevel}, and its way to the next one.
@@ -8,8 +11,8 @@ import org.raftbroker.message.FeatureLevel;
  * @param level the level that all shards and the archive have reached; its features may be used
  * @param target the level that every member must support; above {@code level} while an upgrade is
  *     being finalized
- * @param supportedSinceMillis since when all members support a level above {@code target}; 0 if
- *     they do not
+ * @param supportedSinceMillis when the timer began, because all members support a level above
+ *     {@code target}; 0 if it does not run
  * @param finalizeAtMillis when the cluster will finalize by itself; 0 if that is not planned
  */
 public record Levels(int level, int target, long supportedSinceMillis, long finalizeAtMillis) {
@@ -21,6 +24,24 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
   /** Returns whether this program may be a member. */
   public boolean isSupported() {
     return target <= FeatureLevel.supported();
+  }
+
+  /** Returns why a command that needs a level cannot be used now; null if it can. */
+  public @Nullable BrokerException refusal(int needed) {
+    if (needed > target) {
+      return FeatureLevel.tooLow(needed, level);
+    }
+    return needed <= level
+        ? null
+        : new BrokerException(
+            Reason.REPLICA_UNAVAILABLE,
+            "this node does not know yet that all shards have feature level %s; retry"
+                .formatted(needed));
+  }
+
+  /** Returns the levels of a restored cluster, whose shards may not all have reached the target. */
+  public Levels restored() {
+    return new Levels(FeatureLevel.FIRST, target, 0, 0);
   }
 
   public Levels reached(int reached) {

@@ -42,7 +42,9 @@ public final class Upgrade {
   }
 
   /**
-   * Starts the timer once all members support a higher level, and finalizes when it has run out.
+   * Starts the timer once all members support a higher level, and finalizes when it has run out. A
+   * shorter setting, such as that of another leader, starts the timer again: the way back must not
+   * end before a deadline that operators could see.
    *
    * @param finalizeAfter zero turns the timer off
    */
@@ -51,10 +53,14 @@ public final class Upgrade {
     if (map.commonLevel() <= levels.target()) {
       return map;
     }
-    long since = levels.supportedSinceMillis() == 0 ? nowMillis : levels.supportedSinceMillis();
-    long due = finalizeAfter.isZero() ? 0 : since + finalizeAfter.toMillis();
-    return due != 0 && due <= nowMillis
-        ? finalized(map)
-        : map.withLevels(levels.withTimer(since, due));
+    if (finalizeAfter.isZero()) {
+      return map.withLevels(levels.withTimer(0, 0));
+    }
+    long since = levels.supportedSinceMillis();
+    long due = since + finalizeAfter.toMillis();
+    if (levels.finalizeAtMillis() == 0 || due < levels.finalizeAtMillis()) {
+      return map.withLevels(levels.withTimer(nowMillis, nowMillis + finalizeAfter.toMillis()));
+    }
+    return due <= nowMillis ? finalized(map) : map.withLevels(levels.withTimer(since, due));
   }
 }

@@ -44,20 +44,18 @@ public final class StagedReplica implements AutoCloseable {
   }
 
   /** Applies the next entry, unless it or an earlier one is later than {@code untilMillis}. */
-  public void apply(EncodedEntry encoded, long untilMillis) {
-    if (isAtEnd) {
-      return;
-    }
-    Entry entry = decoded(encoded);
-    isAtEnd = entry.leaderTimeMillis() > untilMillis;
+  public void apply(EncodedEntry entry, long untilMillis) throws IOException {
+    // The time first: a later entry may have a feature level that this program cannot decode.
+    isAtEnd = isAtEnd || timeMillis(entry) > untilMillis;
     if (!isAtEnd) {
-      apply(entry);
+      apply(
+          CommandCodec.decodeEntry(
+              entry.term(), entry.index(), entry.content().asReadOnlyByteBuffer()));
     }
   }
 
-  static Entry decoded(EncodedEntry entry) {
-    return CommandCodec.decodeEntry(
-        entry.term(), entry.index(), entry.content().asReadOnlyByteBuffer());
+  static long timeMillis(EncodedEntry entry) throws IOException {
+    return CommandCodec.leaderTimeMillis(entry.content().asReadOnlyByteBuffer());
   }
 
   private void apply(Entry entry) {

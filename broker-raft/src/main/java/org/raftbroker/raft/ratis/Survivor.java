@@ -33,9 +33,10 @@ public record Survivor(Path root, String cluster, int shards) {
   /**
    * Returns one line for each shard: where its log ends.
    *
-   * @throws IOException if a replica is missing or incomplete
+   * @throws IOException if a replica is missing or incomplete, or this program is too old for it
    */
   public List<String> describe() throws IOException {
+    var unused = bootstrap();
     List<String> lines = new ArrayList<>();
     for (int shard = 0; shard < shards; shard++) {
       if (!Files.exists(logOf(shard)) || DataDirectory.quarantine(root, shard).mark() != null) {
@@ -57,7 +58,7 @@ public record Survivor(Path root, String cluster, int shards) {
               .toList();
       if (!changes.isEmpty()) {
         LogEntryProto last = changes.get(changes.size() - 1);
-        long millis = StagedReplica.decoded(BackupReader.encoded(last)).leaderTimeMillis();
+        long millis = StagedReplica.timeMillis(BackupReader.encoded(last));
         return "this node has the log until %s (entry %s)"
             .formatted(Instant.ofEpochMilli(millis), last.getIndex());
       }
@@ -68,7 +69,7 @@ public record Survivor(Path root, String cluster, int shards) {
   /** Asks the next start, within {@link #REQUEST_LIFE}, to begin a new cluster. */
   public void request() throws IOException {
     Properties request = new Properties();
-    request.setProperty(CLUSTER_ID, BootstrapRecord.read(root.resolve("bootstrap")).clusterId());
+    request.setProperty(CLUSTER_ID, bootstrap().clusterId());
     Durable.write(requestFile(), request, "The next start begins a new cluster.");
   }
 
@@ -133,6 +134,10 @@ public record Survivor(Path root, String cluster, int shards) {
       }
       staged.finish(newMap);
     }
+  }
+
+  private BootstrapRecord bootstrap() throws IOException {
+    return BootstrapRecord.read(root.resolve("bootstrap"));
   }
 
   private Path logOf(int shard) {

@@ -55,8 +55,30 @@ class UpgradeTest {
   void aRunningTimerCanBeTurnedOff() {
     ClusterMap timed = Upgrade.timed(UPGRADED, WEEK, NOW);
 
-    assertThat(Upgrade.timed(timed, Duration.ZERO, DUE).levels())
-        .isEqualTo(new Levels(1, 1, NOW, 0));
+    assertThat(Upgrade.timed(timed, Duration.ZERO, DUE).levels()).isEqualTo(UPGRADED.levels());
+  }
+
+  @Test
+  void aLeaderWithAShorterSettingStartsTheTimerAgain() {
+    Levels again = new Levels(1, 1, DUE, DUE + WEEK.toMillis());
+
+    for (Duration announced : List.of(Duration.ZERO, WEEK.multipliedBy(4))) {
+      ClusterMap timed = Upgrade.timed(UPGRADED, announced, NOW);
+
+      assertThat(Upgrade.timed(timed, WEEK, DUE).levels()).isEqualTo(again);
+    }
+  }
+
+  @Test
+  void aCommandOfALevelThatIsOnItsWayMayBeRepeated() {
+    assertThat(new Levels(1, 1, 0, 0).refusal(2)).hasMessageContaining("cluster finalize");
+    assertThat(new Levels(1, 2, 0, 0).refusal(2)).hasMessageEndingWith("retry");
+    assertThat(new Levels(2, 2, 0, 0).refusal(2)).isNull();
+  }
+
+  @Test
+  void aRestoredClusterRaisesItsShardsAgain() {
+    assertThat(new Levels(2, 2, NOW, DUE).restored()).isEqualTo(new Levels(1, 2, 0, 0));
   }
 
   private static ClusterMember member(String id, int level) {

@@ -14,6 +14,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.raft.placement.ClusterMap;
@@ -43,6 +44,7 @@ public final class ClusterJoin {
   private final Supplier<BootstrapResponse> ownAnswer;
   private final PeerConnections peers;
   private final MapEditor editor;
+  private final CompletableFuture<String> tooOld = new CompletableFuture<>();
 
   private volatile @Nullable String waitsFor = "the node has just started";
   private boolean registered;
@@ -214,6 +216,10 @@ public final class ClusterJoin {
       wait("no reachable node knows the cluster map yet");
       return;
     }
+    if (!current.map().levels().isSupported()) {
+      refuse(current.map());
+      return;
+    }
     ClusterMember known = current.map().member(self.id());
     if (known != null
         && !known.disk().isEmpty()
@@ -248,6 +254,21 @@ public final class ClusterJoin {
     return root instanceof TimeoutException
         ? "no answer in time"
         : String.valueOf(root.getMessage());
+  }
+
+  /** A disk of the cluster could still vote and lead, and so stall the upgrade. */
+  private void refuse(ClusterMap map) throws IOException {
+    String why = FeatureLevel.tooHigh("the cluster", map.levels().target());
+    wait(why);
+    if (map.id().equals(disk.clusterId())) {
+      disk.belongsTo(map);
+      tooOld.complete(why);
+    }
+  }
+
+  /** Completes with the reason if the cluster has left this node's version behind. */
+  public CompletableFuture<String> tooOld() {
+    return tooOld;
   }
 
   private ClusterMap withSelf(ClusterMap map) {

@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.placement.ClusterMap;
 
@@ -47,7 +49,7 @@ public final class PlacedReplicas implements ReplicaDirectory {
   }
 
   @Override
-  public int level() {
-    return current.map().levels().level();
+  public @Nullable BrokerException refusal(int level) {
+    return current.map().levels().refusal(level);
   }
 }

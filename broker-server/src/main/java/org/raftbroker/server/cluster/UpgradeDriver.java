@@ -9,6 +9,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.placement.ClusterMap;
@@ -30,6 +32,9 @@ public final class UpgradeDriver {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long CHANGE_SECONDS = 15;
 
+  /** After a failure, because each attempt of a migration fills the log. */
+  private static final Duration PAUSE = Duration.ofSeconds(5);
+
   private final UpgradeConfig config;
   private final MapEditor editor;
   private final BooleanSupplier leadsTheMap;
@@ -37,7 +42,10 @@ public final class UpgradeDriver {
   private final IntConsumer raiseArchive;
   private final InstantSource clock;
 
-  private String lastProblem = "";
+  // Each leader raises the level once, because a database may have been restored to a lower one.
+  private int raisedTo = FeatureLevel.FIRST;
+  private long failedNanos;
+  private volatile @Nullable String problem;
 
   /**
    * Creates the driver; {@link #start} begins.
@@ -63,31 +71,60 @@ public final class UpgradeDriver {
     upkeep.every(PERIOD, PERIOD, this::step);
   }
 
+  /** Returns why the target level cannot be reached now, for people; null if nothing failed. */
+  public @Nullable String problem() {
+    return problem;
+  }
+
   /** Takes the next step now, if one is due. Any thread; may block. */
   public synchronized void step() {
     ClusterMap map = editor.current().map();
     Levels levels = map.levels();
     if (!leadsTheMap.getAsBoolean() || !editor.current().isKnown() || !levels.isSupported()) {
+      raisedTo = FeatureLevel.FIRST;
+      problem = null;
+      return;
+    }
+    if (problem != null && System.nanoTime() - failedNanos < PAUSE.toNanos()) {
       return;
     }
     try {
-      if (levels.level() < levels.target()) {
+      if (Math.min(levels.level(), raisedTo) < levels.target()) {
         raise(levels.target());
       } else if (!timed(map).equals(map)) {
-        await(editor.change(this::timed));
+        runTimer();
       }
+      problem = null;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (ExecutionException | TimeoutException | ArchiveException e) {
-      if (!e.toString().equals(lastProblem)) {
-        lastProblem = e.toString();
-        log.atWarn().addKeyValue("why", lastProblem).log("the upgrade cannot continue; retrying");
-      }
+      failed(e);
     }
+  }
+
+  private void failed(Exception e) {
+    Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
+    String why =
+        "the upgrade cannot continue: "
+            + (cause == null || cause.getMessage() == null
+                ? "a shard does not answer"
+                : cause.getMessage());
+    if (!why.equals(problem)) {
+      log.atWarn().log("{}; retrying", why);
+    }
+    problem = why;
+    failedNanos = System.nanoTime();
   }
 
   private ClusterMap timed(ClusterMap map) {
     return Upgrade.timed(map, config.finalizeAfter(), clock.millis());
+  }
+
+  private void runTimer() throws InterruptedException, ExecutionException, TimeoutException {
+    Levels levels = await(editor.change(this::timed)).levels();
+    if (levels.level() < levels.target()) {
+      log.atInfo().log("upgrade.finalizeAfter has passed; a rollback is no longer possible");
+    }
   }
 
   private void raise(int level) throws InterruptedException, ExecutionException, TimeoutException {
@@ -97,11 +134,12 @@ public final class UpgradeDriver {
     }
     // Last, because nodes use the level's features as soon as they see it in the map.
     await(editor.change(map -> map.withLevels(map.levels().reached(level))));
-    log.atInfo().addKeyValue("featureLevel", level).log("feature level raised");
+    raisedTo = level;
+    log.atInfo().addKeyValue("featureLevel", level).log("all shards have the feature level");
   }
 
-  private static void await(CompletableFuture<?> change)
+  private static <T> T await(CompletableFuture<T> change)
       throws InterruptedException, ExecutionException, TimeoutException {
-    change.get(CHANGE_SECONDS, TimeUnit.SECONDS);
+    return change.get(CHANGE_SECONDS, TimeUnit.SECONDS);
   }
 }

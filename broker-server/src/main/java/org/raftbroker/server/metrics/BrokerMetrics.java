@@ -215,6 +215,18 @@ public final class BrokerMetrics
         () -> untilMillis.getAsLong() / 1e3);
   }
 
+  /** Adds the cluster's feature level, and the end of the way back. Call once. */
+  public void watchUpgrade(LongSupplier level, LongSupplier finalizeAtMillis) {
+    gauge(
+        "broker.feature.level",
+        "The cluster's feature level; 0 while this node does not know it",
+        () -> (double) level.getAsLong());
+    gauge(
+        "broker.finalize.timestamp.seconds",
+        "When the cluster will finalize an upgrade by itself, since 1970; 0 if that is not planned",
+        () -> finalizeAtMillis.getAsLong() / 1e3);
+  }
+
   /** Adds when this node's certificate expires. Call once. */
   public void watchCertificate(Supplier<Instant> expires) {
     gauge(

@@ -17,6 +17,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.Backup;
@@ -73,7 +74,7 @@ public final class Restore {
   public static ClusterMap inherit(ClusterMap fresh, ClusterMap earlier) {
     return fresh
         .withAccessPolicy(earlier.accessPolicy())
-        .withLevels(earlier.levels())
+        .withLevels(earlier.levels().restored())
         .withBackupMillis(earlier.backupMillis());
   }
 
@@ -148,13 +149,17 @@ public final class Restore {
     try (Repository repository = Repository.at(config.from())) {
       step.run(repository);
     } catch (IOException | RuntimeException e) {
-      String why = e instanceof IOException io ? BackupException.text(io) : e.toString();
+      String why = e instanceof IOException io ? BackupException.text(io) : text(e);
       failure = new BackupException("cannot restore (restore.from): " + why);
       failedNanos = System.nanoTime();
       throw failure;
     } finally {
       progress = null;
     }
+  }
+
+  private static String text(Exception e) {
+    return Objects.requireNonNullElse(e.getMessage(), e.toString());
   }
 
   private void stage(Repository repository, RestorePoint point) throws IOException {

@@ -147,7 +147,8 @@ export class Overview {
 }
 
 /** Returns the cluster's feature level, and whether a rollback is possible. */
-function levelOf({level, targetLevel, finalizeAtMillis, members}) {
+function levelOf({version, level, targetLevel, finalizeAtMillis, members}) {
+  if (!Number(version)) return "This node does not know the feature level yet.";
   if (targetLevel > level) return `Feature level ${level}, rising to ${targetLevel}. A rollback is no longer possible.`;
   const highest = Math.max(...members.map((member) => member.supportedLevel));
   if (highest <= level) return `Feature level ${level}.`;

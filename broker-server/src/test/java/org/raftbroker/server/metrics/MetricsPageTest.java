@@ -68,6 +68,7 @@ class MetricsPageTest {
       metrics.watch(Path.of("."), 1 << 20);
       metrics.watchClock(() -> 0);
       metrics.watchBackup(() -> 0);
+      metrics.watchUpgrade(() -> 1, () -> 0);
       metrics.watchCertificate(() -> Instant.MAX);
       metrics.watchUnread(() -> 0);
       metrics.watchConnections("grpc", () -> 0, () -> 0);

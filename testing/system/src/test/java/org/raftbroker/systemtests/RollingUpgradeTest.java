@@ -95,7 +95,10 @@ class RollingUpgradeTest {
           .doesNotContain("rollback", NextVersion.SUFFIX);
 
       replace(next, 1, 2, 3);
+      stop(cluster.node(3));
       assertThat(brokerctl("cluster finalize --yes")).isEqualTo("the cluster has feature level 2");
+      assertEnds(cluster.node(3), old, "cannot continue"); // its disk does not know the level yet
+      start(3, next);
       await()
           .atMost(BOUND)
           .ignoreExceptions()
@@ -134,12 +137,16 @@ class RollingUpgradeTest {
     assertThat(count(cluster.node(n), "store restored from snapshot")).isGreaterThan(restored);
   }
 
-  private void assertRefused(BrokerProcess node, Path old) {
-    stop(node);
+  private static void assertEnds(BrokerProcess node, Path old, String how) {
     node.install(old);
     node.start();
     assertThat(node.awaitEnd(BOUND)).isEqualTo(1);
-    assertThat(node.lastLogLines(5)).contains("cannot start", TOO_OLD);
+    assertThat(node.log()).containsPattern(how + ".*" + TOO_OLD);
+  }
+
+  private void assertRefused(BrokerProcess node, Path old) {
+    stop(node);
+    assertEnds(node, old, "cannot start");
 
     DirectoryTree.delete(node.place().dataDirectory());
     node.start();

@@ -1,0 +1,58 @@
+package org.raftbroker.raft.ratis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.command.Command.RaiseLevel;
+import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.raft.health.DiskConfig;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.storage.rocksdb.StoreConfig;
+
+class StagedReplicaTest {
+  private static final long FINALIZED_MILLIS = 2_000;
+
+  @TempDir Path directory;
+
+  @Test
+  void anOlderVersionRestoresTheLogUntilAnUpgradeWasFinalized() throws IOException {
+    try (DataDirectory data =
+            DataDirectory.open(
+                directory.resolve("data"), "test", "n1", 1, false, DiskConfig.DEFAULT);
+        RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
+      Path checkpoint = directory.resolve("checkpoint");
+      try (RocksShardStore store = stores.open(directory.resolve("store"))) {
+        store.checkpoint(checkpoint);
+      }
+      EncodedEntry before = raising(1, FeatureLevel.supported(), FINALIZED_MILLIS - 1);
+      EncodedEntry finalizing = raising(2, FeatureLevel.supported() + 1, FINALIZED_MILLIS);
+
+      try (StagedReplica replica = new StagedReplica(data, stores, 0, checkpoint)) {
+        replica.apply(before, FINALIZED_MILLIS - 1);
+        replica.apply(finalizing, FINALIZED_MILLIS - 1);
+        assertThat(replica.appliedIndex()).isEqualTo(1);
+      }
+      try (StagedReplica replica = new StagedReplica(data, stores, 0, checkpoint)) {
+        replica.apply(before, FINALIZED_MILLIS);
+        assertThatThrownBy(() -> replica.apply(finalizing, FINALIZED_MILLIS))
+            .hasMessageContaining("run a newer version");
+      }
+    }
+  }
+
+  private static EncodedEntry raising(long index, int level, long timeMillis) {
+    Submission raise = new Submission(Submission.NO_ORIGIN, 0, new RaiseLevel(level));
+    return new EncodedEntry(
+        1, index, ByteString.copyFrom(CommandCodec.encodeEntry(timeMillis, List.of(raise))));
+  }
+}
