@@ -44,7 +44,7 @@ public final class Upgrade {
   /**
    * Starts the timer once all members support a higher level, and finalizes when it has run out. A
    * shorter setting, such as that of another leader, starts the timer again: the way back must not
-   * end before a deadline that operators could see.
+   * end without notice.
    *
    * @param finalizeAfter zero turns the timer off
    */
