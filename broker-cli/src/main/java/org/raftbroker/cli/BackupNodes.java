@@ -23,9 +23,16 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
   /** A checkpoint waits until the store has written its memory to disk. */
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(30);
 
+  private static final int NEW_SHARD_POLLS = 20;
+  private static final long POLL_MILLIS = 250;
+
   record Node(String address, NodeDescription description) {
     String id() {
       return description.getNodeId();
+    }
+
+    boolean works(int shard) {
+      return has(shard, Replica.Role.FOLLOWER) || has(shard, Replica.Role.LEADER);
     }
 
     boolean has(int shard, Replica.Role role) {
@@ -59,11 +66,23 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
     return found;
   }
 
+  /** Finds the nodes once a shard that a split has made works, or has had some seconds for that. */
+  static BackupNodes awaitShard(Servers servers, int shard) throws InterruptedException {
+    BackupNodes found = find(servers);
+    for (int left = NEW_SHARD_POLLS;
+        left > 0 && found.nodes.stream().noneMatch(node -> node.works(shard));
+        left--) {
+      Thread.sleep(POLL_MILLIS); // nodes can only be polled
+      found = find(servers);
+    }
+    return found;
+  }
+
   /** Returns the nodes with a replica: the preferred one, then followers, then the leader. */
   List<Node> of(int shard, String preferredId) {
     List<Node> with =
         nodes.stream()
-            .filter(n -> n.has(shard, Replica.Role.FOLLOWER) || n.has(shard, Replica.Role.LEADER))
+            .filter(node -> node.works(shard))
             .sorted(
                 Comparator.comparing((Node node) -> !node.id().equals(preferredId))
                     .thenComparing(node -> node.has(shard, Replica.Role.LEADER)))

@@ -158,9 +158,16 @@ final class BackupRun {
               shard,
               sameMember,
               AdminGrpc.getCreateCheckpointMethod(),
-              CreateCheckpointRequest.newBuilder().setShard(shard).build());
+              CreateCheckpointRequest.newBuilder()
+                  .setShard(shard)
+                  .setShards(nodes.shards())
+                  .build());
       checkpoints.add(checkpoint);
       manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy finds a shard of another
+      // Otherwise left out, so that version 1.0 can read the backup.
+      if (checkpoint.value().getFirstShards() < nodes.shards()) {
+        manifest.setFirstShards(checkpoint.value().getFirstShards());
+      }
       ShardFiles.Builder files = manifest.addShardsBuilder().setMemberId(checkpoint.node().id());
       for (CheckpointFile file : checkpoint.value().getFilesList()) {
         files

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.cli.ClusterView.MemberView;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.RetryPolicy;
@@ -22,13 +23,16 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Shows the whole cluster. Its subcommands move replicas and leaders, and finalize upgrades. */
+/**
+ * Shows the whole cluster. Its subcommands move replicas and leaders, split shards, and finalize
+ * upgrades.
+ */
 @Command(
     name = "cluster",
     description = {
       "Shows members, versions, shards, leaders, moving replicas, the lag of replicas and of the archive,"
           + " and problems.",
-      "The commands below move replicas and leaders, and finalize an upgrade."
+      "The commands below move replicas and leaders, split shards, and finalize an upgrade."
     })
 final class ClusterCommand implements Callable<Integer> {
   private static final String MEMBER = "The member, as 'cluster' shows it.";
@@ -229,6 +233,33 @@ final class ClusterCommand implements Callable<Integer> {
     parent.print(
         "shard " + shard + (done ? " has moved " : " moves ") + from + " -> " + to,
         Json.object("shard", shard, "from", from, "to", to, "done", done));
+  }
+
+  @Command(
+      description = {
+        "Doubles the shards, so that more nodes can share the work; waits until replicas are spread.",
+        "Clients notice nothing, and it cannot be undone. Continues a doubling that is in progress."
+            + " Progress goes to standard error; Ctrl-C ends only the waiting."
+      })
+  void split(
+      @Option(
+              names = "--to",
+              paramLabel = "N",
+              description =
+                  "The number of shards afterwards. With it, running the command again changes nothing.")
+          @Nullable Integer to,
+      @Mixin WaitOptions wait)
+      throws InterruptedException {
+    SplitPlan plan = SplitPlan.of(ClusterSurvey.of(parent.servers()), to);
+    ClusterDescription changed =
+        change(ChangeClusterRequest.newBuilder().setSplit(plan.shards()), RetryPolicy.ALWAYS);
+    warnIfPaused(changed);
+    boolean done = wait.until(plan, changed, parent);
+    parent.print(
+        "the cluster %s %s"
+            .formatted(
+                done ? "has" : "is being split into", Quantity.count(plan.shards(), "shard")),
+        Json.object("shards", plan.shards(), "done", done));
   }
 
   @Command(

@@ -44,7 +44,7 @@ record DevRestore(int shards, String section, Duration time) {
       String from =
           backups.startsWith("s3:") ? backups : Path.of(backups).toAbsolutePath().toString();
       return new DevRestore(
-          backup.manifest().getShardsCount(),
+          backup.firstShards(),
           "restore:\n  from: '%s'\n  until: '%s'\n"
               .formatted(from.replace("'", "''"), point.until()),
           Duration.ofHours(6));

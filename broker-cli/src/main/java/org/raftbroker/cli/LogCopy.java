@@ -3,8 +3,12 @@ package org.raftbroker.cli;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Arrays;
+import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.Backup.Segment;
@@ -33,10 +37,7 @@ final class LogCopy implements AutoCloseable {
   private final Consumer<String> warnings;
   private final Thread follower = new Thread(this::follow, "log");
 
-  // By shard: what has been read, although it may not be stored yet.
-  private final long[] lastIndex;
-  private final long[] untilMillis;
-  private final String[] lastNode;
+  private final Map<Integer, Progress> byShard = new TreeMap<>();
 
   private final LogSegment.Builder unstored = LogSegment.newBuilder();
   private long unstoredBytes;
@@ -50,6 +51,13 @@ final class LogCopy implements AutoCloseable {
   private volatile Instant neededUntil = Instant.MAX;
   private volatile boolean hasGap;
 
+  /**
+   * What has been read of a shard, although it may not be stored yet.
+   *
+   * @param shards enough to include what these entries have split off
+   */
+  private record Progress(int shards, long lastIndex, long untilMillis, String lastNode) {}
+
   LogCopy(
       BackupNodes nodes,
       Repository repository,
@@ -61,10 +69,9 @@ final class LogCopy implements AutoCloseable {
     this.backup = backup;
     this.checkpoints = checkpoints;
     this.warnings = warnings;
-    lastIndex = checkpoints.stream().mapToLong(Checkpoint::getIndex).toArray();
-    untilMillis = new long[lastIndex.length];
-    lastNode = new String[lastIndex.length];
-    Arrays.fill(lastNode, "");
+    for (Checkpoint checkpoint : checkpoints) {
+      byShard.put(byShard.size(), new Progress(checkpoints.size(), checkpoint.getIndex(), 0, ""));
+    }
     follower.setDaemon(true);
   }
 
@@ -135,16 +142,19 @@ final class LogCopy implements AutoCloseable {
 
   /** Reads until every shard has been at its end once, and stores what is new. */
   private void copy() throws IOException, InterruptedException {
-    boolean[] isAtEnd = new boolean[lastIndex.length];
-    for (int behind = isAtEnd.length; behind > 0; ) {
-      for (int shard = 0; shard < isAtEnd.length; shard++) {
-        if (isStoring || unstoredBytes >= SEGMENT_BYTES) {
-          store();
-        }
-        if (!isAtEnd[shard] && read(shard)) {
-          isAtEnd[shard] = true;
-          behind--;
-        }
+    Queue<Integer> behind = new ArrayDeque<>(byShard.keySet());
+    while (!behind.isEmpty()) {
+      if (isStoring || unstoredBytes >= SEGMENT_BYTES) {
+        store();
+      }
+      int shard = behind.remove();
+      ReadLogResponse page = read(shard);
+      if (page.getCompleteUntilMillis() == 0) {
+        behind.add(shard);
+      }
+      if (page.getNewShard() != 0) {
+        behind.add(page.getNewShard());
+        nodes = BackupNodes.awaitShard(nodes.servers(), page.getNewShard());
       }
     }
     if (unstored.getEntriesCount() > 0 || storedUntil.isBefore(backup)) {
@@ -152,15 +162,17 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /** Reads one page, and returns whether it was the last. */
-  private boolean read(int shard) throws InterruptedException {
+  /** Reads one page. If it ends with a split, the new shard's log begins there. */
+  private ReadLogResponse read(int shard) throws InterruptedException {
+    Progress before = Objects.requireNonNull(byShard.get(shard));
     ReadLogRequest request =
         ReadLogRequest.newBuilder()
             .setClusterId(checkpoints.get(0).getClusterId())
             .setShard(shard)
-            .setAfterIndex(lastIndex[shard])
+            .setShards(before.shards)
+            .setAfterIndex(before.lastIndex)
             .build();
-    var answer = nodes.ask(shard, lastNode[shard], AdminGrpc.getReadLogMethod(), request);
+    var answer = nodes.ask(shard, before.lastNode, AdminGrpc.getReadLogMethod(), request);
     ReadLogResponse page = answer.value();
     for (CommittedEntry entry : page.getEntriesList()) {
       unstored
@@ -171,14 +183,23 @@ final class LogCopy implements AutoCloseable {
           .setContent(entry.getContent());
     }
     unstoredBytes += page.getSerializedSize();
-    lastNode[shard] = answer.node().id();
-    lastIndex[shard] = page.getLastIndex();
-    untilMillis[shard] = Math.max(untilMillis[shard], page.getCompleteUntilMillis());
-    return page.getCompleteUntilMillis() > 0;
+    Progress after =
+        new Progress(
+            Math.max(before.shards, page.getNewShard() + 1),
+            page.getLastIndex(),
+            Math.max(before.untilMillis, page.getCompleteUntilMillis()),
+            answer.node().id());
+    byShard.put(shard, after);
+    if (page.getNewShard() != 0) {
+      byShard.put(page.getNewShard(), after);
+    }
+    return page;
   }
 
   private void store() throws IOException {
-    Instant until = Instant.ofEpochMilli(Arrays.stream(untilMillis).min().orElseThrow());
+    Instant until =
+        Instant.ofEpochMilli(
+            byShard.values().stream().mapToLong(Progress::untilMillis).min().orElseThrow());
     isStoring = true;
     repository.put(backup, new Segment(segments, until), unstored.build());
     isStoring = false;

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.Attach;
@@ -35,6 +36,7 @@ import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
@@ -63,6 +65,7 @@ public final class LeaderOfOne
         InstantSource,
         AutoCloseable {
   public final ReplicatedShard shard;
+  public final ReplicatedShards shards;
 
   private final RocksStores stores;
   private final RocksShardStore store;
@@ -75,11 +78,16 @@ public final class LeaderOfOne
   public volatile boolean isNearlyFull;
 
   public LeaderOfOne(Path directory, long journalBytes) {
+    this(directory, journalBytes, 0);
+  }
+
+  /** With another {@code number} than 0, it needs other {@link #shards}. */
+  public LeaderOfOne(Path directory, long journalBytes, int number) {
     stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
     store = stores.open(directory);
     shard =
         new ReplicatedShard(
-            0,
+            number,
             this,
             store.reader(),
             this,
@@ -93,7 +101,8 @@ public final class LeaderOfOne
                 this::millis,
                 200,
                 null,
-                number -> List.of("n1")));
+                any -> List.of("n1")));
+    shards = new ReplicatedShards(Layout.of(1), any -> shard);
   }
 
   /** Passes on the changes of each applied entry. */

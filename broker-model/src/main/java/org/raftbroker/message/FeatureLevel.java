@@ -12,11 +12,14 @@ public final class FeatureLevel {
   /** The level of release 1.0, and of an empty log. */
   public static final int FIRST = 1;
 
+  /** The level of release 1.1, from which on shards can be split. */
+  public static final int SPLITS = 2;
+
   private FeatureLevel() {}
 
   /** Returns the highest level that this program can read and write. */
   public static int supported() {
-    return 1;
+    return SPLITS;
   }
 
   /** Returns the explanation why this program cannot use {@code what}, which has a higher level. */

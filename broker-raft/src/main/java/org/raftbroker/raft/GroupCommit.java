@@ -7,8 +7,11 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
+import java.util.function.IntToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Command;
@@ -29,6 +32,10 @@ import org.raftbroker.time.Scheduler;
  * applies each name once and in order. The outcome of a submission is unknown only after this node
  * gives it up. Later submissions then get a new origin, because the shard would wait for the
  * missing sequence under the old one.
+ *
+ * <p>After a split, requests for the new shard must not overtake those in flight here. So both
+ * shards only queue until all flights are answered, which only this shard can do: it remembers what
+ * it has applied. Then the new shard gets its part of the queue, in front of its own.
  *
  * <p>Any thread. State is guarded by "this"; nothing is completed while it is held, because
  * completions call back.
@@ -53,6 +60,7 @@ final class GroupCommit {
   private final Scheduler timer;
   private final LeaderSearch leaders;
   private final EntryQueue entries;
+  private final IntToLongFunction diskPendingBytes;
 
   private final Deque<Request> queue = new ArrayDeque<>();
   private final Deque<Flight> flights = new ArrayDeque<>();
@@ -68,7 +76,25 @@ final class GroupCommit {
   private boolean ticking;
   private boolean closed;
 
-  GroupCommit(int shard, ReplicatedShard.Shared shared, LeaderSearch leaders, EntryQueue entries) {
+  private HashRange range = HashRange.ALL;
+  private IntConsumer onMoved = count -> {};
+  private final List<Child> children = new ArrayList<>();
+  private int releasedChildren;
+  private boolean awaitsChild; // the log has reported a split that this node is about to learn of
+  private boolean awaitsParent;
+
+  private record Child(HashRange range, GroupCommit commit) {}
+
+  /**
+   * @param diskPendingBytes the disk's limit of unacknowledged bytes, for one of so many shards
+   */
+  GroupCommit(
+      int shard,
+      ReplicatedShard.Shared shared,
+      LeaderSearch leaders,
+      EntryQueue entries,
+      IntToLongFunction diskPendingBytes) {
+    this.diskPendingBytes = diskPendingBytes;
     this.shard = shard;
     this.shared = shared;
     this.config = shared.groupCommit();
@@ -108,11 +134,9 @@ final class GroupCommit {
   }
 
   private CompletableFuture<Outcome> add(List<Request> parts) {
-    int messages = 0;
     long bytes = 0;
     for (Request part : parts) {
-      messages += part.messages.size();
-      bytes += part.bytes;
+      bytes += part.bytes();
     }
     List<Attempt> attempts;
     synchronized (this) {
@@ -120,21 +144,40 @@ final class GroupCommit {
       if (refusal != null) {
         return CompletableFuture.failedFuture(refusal);
       }
-      queue.addAll(parts);
-      queuedMessages += messages;
-      queuedBytes += bytes;
-      pendingBytes += bytes;
+      enqueue(passOn(parts, false), false);
       attempts = sendWhatMayGo();
-      tickLater();
     }
     attempts.forEach(this::follow);
     if (parts.size() == 1) {
-      return parts.get(0).outcome;
+      return parts.get(0).outcome();
     }
     return CompletableFuture.allOf(
             parts.stream().map(Request::outcome).toArray(CompletableFuture[]::new))
         .thenApply(
-            done -> Outcome.joined(parts.stream().map(part -> part.outcome.join()).toList()));
+            done -> Outcome.joined(parts.stream().map(part -> part.outcome().join()).toList()));
+  }
+
+  private void enqueue(List<Request> requests, boolean inFront) {
+    for (int i = 0; i < requests.size(); i++) {
+      Request request = requests.get(inFront ? requests.size() - 1 - i : i);
+      if (inFront) {
+        queue.addFirst(request);
+      } else {
+        queue.addLast(request);
+      }
+      queuedMessages += request.messages().size();
+      queuedBytes += request.bytes();
+      pendingBytes += request.bytes();
+    }
+    tickLater();
+  }
+
+  private Request dequeue() {
+    Request request = queue.remove();
+    queuedMessages -= request.messages().size();
+    queuedBytes -= request.bytes();
+    pendingBytes -= request.bytes();
+    return request;
   }
 
   private @Nullable BrokerException refusal(long bytes) {
@@ -142,13 +185,14 @@ final class GroupCommit {
       return new BrokerException(
           Reason.SHUTTING_DOWN, "this node is shutting down; retry at another node");
     }
-    if (pendingBytes > 0 && pendingBytes + bytes > config.maxPendingBytes()) {
+    long limit = Math.min(config.maxPendingBytes(), diskPendingBytes.applyAsLong(range.modulus()));
+    if (pendingBytes > 0 && pendingBytes + bytes > limit) {
       return new BrokerException(
           Reason.TOO_MANY_PENDING,
           String.format(
               "%s bytes of messages wait for their acknowledgement at this node, the limit is %s"
                   + " for each shard (groupCommit.maxPendingBytes); retry later",
-              pendingBytes, config.maxPendingBytes()));
+              pendingBytes, limit));
     }
     if (queue.isEmpty()
         && flights.isEmpty()
@@ -171,10 +215,92 @@ final class GroupCommit {
         : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem);
   }
 
+  // -- splits: a parent takes its child's lock, but never the other way round
+
+  /** Does what {@link ReplicatedShard#begin} does. */
+  synchronized void begin(HashRange first, IntConsumer told) {
+    range = first;
+    onMoved = told;
+  }
+
+  /** Records a split. Call it before the child gets its first request. */
+  synchronized void splitInto(GroupCommit child) {
+    synchronized (child) {
+      child.awaitsParent = true;
+    }
+    children.add(new Child(range.child(), child));
+    range = range.kept();
+    awaitsChild = false;
+    timer.execute(this::sendWaiting);
+  }
+
+  /** Returns whether new flights may leave; first releases the children, if it is time for that. */
+  private boolean isPastSplits() {
+    if (awaitsParent || awaitsChild || (releasedChildren < children.size() && !flights.isEmpty())) {
+      return false;
+    }
+    if (releasedChildren < children.size()) {
+      List<Request> queued = new ArrayList<>();
+      while (!queue.isEmpty()) {
+        queued.add(dequeue());
+      }
+      enqueue(passOn(queued, true), false);
+      children.subList(releasedChildren, children.size()).forEach(child -> child.commit.release());
+      releasedChildren = children.size();
+    }
+    return true;
+  }
+
+  /** Gives the children their parts of requests, and returns the rest. */
+  private List<Request> passOn(List<Request> requests, boolean inFront) {
+    List<Request> rest = requests;
+    for (Child child : children) {
+      List<Request> kept = new ArrayList<>(rest.size());
+      List<Request> moved = new ArrayList<>(0);
+      rest.forEach(request -> request.divide(child.range, kept, moved));
+      if (!moved.isEmpty()) {
+        child.commit.inherit(moved, inFront);
+      }
+      rest = kept;
+    }
+    return rest;
+  }
+
+  /** Takes requests that the parent has accepted, whatever the limits here. */
+  private synchronized void inherit(List<Request> requests, boolean inFront) {
+    // Older requests are divided with the rest of the queue, once this shard is released.
+    enqueue(inFront ? requests : passOn(requests, false), inFront);
+    timer.execute(this::sendWaiting);
+  }
+
+  private synchronized void release() {
+    awaitsParent = false;
+    timer.execute(this::sendWaiting);
+  }
+
+  /**
+   * Queues a flight again that a split has refused for ever, with the later ones, which need it.
+   * Returns how many shards there must be; 0 if this node knows of the split.
+   */
+  private int takeBack(Flight refused) {
+    Flight last;
+    do {
+      last = flights.removeLast();
+      pendingBytes -= last.batch.bytes;
+      enqueue(last.batch.requests, true);
+    } while (last != refused);
+    origin = newOrigin();
+    nextSequence = 1;
+    awaitsChild = releasedChildren == children.size();
+    return awaitsChild ? range.child().number() + 1 : 0;
+  }
+
   // -- sending: under the lock, so that submissions leave in the order of their sequences
 
   private List<Attempt> sendWhatMayGo() {
-    if (queue.isEmpty() || (flights.isEmpty() && linger.goesOn(queuedMessages, queuedBytes))) {
+    if (!isPastSplits()
+        || queue.isEmpty()
+        || (flights.isEmpty() && linger.goesOn(queuedMessages, queuedBytes))) {
       return List.of();
     }
     long now = timer.nanoTime();
@@ -219,19 +345,19 @@ final class GroupCommit {
     List<SingleCommand> commands = new ArrayList<>();
     int bytes = 0;
     for (Request next = queue.peek(); next != null; next = queue.peek()) {
-      boolean isSameKind = (next.command == null) == commands.isEmpty();
+      boolean isSameKind = (next.command() == null) == commands.isEmpty();
       if (!requests.isEmpty()
           && (!isSameKind
               || commands.size() == MAX_BATCH_COMMANDS
-              || bytes + next.bytes > config.maxBatchBytes()
-              || messages.size() + next.messages.size() > config.maxBatchMessages())) {
+              || bytes + next.bytes() > config.maxBatchBytes()
+              || messages.size() + next.messages().size() > config.maxBatchMessages())) {
         break;
       }
       requests.add(queue.remove());
-      messages.addAll(next.messages);
-      bytes += next.bytes;
-      if (next.command != null) {
-        commands.add(next.command);
+      messages.addAll(next.messages());
+      bytes += next.bytes();
+      if (next.command() != null) {
+        commands.add(next.command());
       }
     }
     queuedMessages -= messages.size();
@@ -283,6 +409,7 @@ final class GroupCommit {
     List<Flight> done = List.of();
     List<Attempt> attempts = List.of();
     BrokerException lost = null;
+    int shards = 0;
     synchronized (this) {
       boolean isApplied = outcome != null && outcome.isApplied();
       if (!flights.contains(flight) || (!isApplied && attempt.number < flight.attempts)) {
@@ -297,6 +424,9 @@ final class GroupCommit {
         flight.outcome = outcome;
         done = List.of(flight);
         retryMillis = FIRST_RETRY_MILLIS;
+        attempts = sendWhatMayGo();
+      } else if (outcome != null && outcome.equals(Outcome.MOVED)) {
+        shards = takeBack(flight);
         attempts = sendWhatMayGo();
       } else if (outcome != null && flight.oldestAtAttempt) {
         // None is missing before it, so the shard has forgotten the origin: its clock jumped.
@@ -313,6 +443,9 @@ final class GroupCommit {
       } else {
         retryLater();
       }
+    }
+    if (shards > 0) {
+      onMoved.accept(shards);
     }
     if (failure != null) {
       shared.observer().onRetry(shard, String.valueOf(failure.getMessage()));
@@ -380,23 +513,21 @@ final class GroupCommit {
       boolean leaderless = leaders.leaderlessMillis() > shared.leaderlessPatienceMillis();
       reason = leaderless ? leaderless() : timedOut();
       Flight oldest = flights.peek();
-      if (oldest != null && (leaderless || oldest.batch.requests.get(0).deadlineNanos - now <= 0)) {
+      if (oldest != null
+          && (leaderless || oldest.batch.requests.get(0).deadlineNanos() - now <= 0)) {
         givenUp = giveUpFlights();
       }
       for (Request next = queue.peek();
-          next != null && (leaderless || next.deadlineNanos - now <= 0);
+          next != null && (leaderless || next.deadlineNanos() - now <= 0);
           next = queue.peek()) {
-        refused.add(queue.remove());
-        queuedMessages -= next.messages.size();
-        queuedBytes -= next.bytes;
-        pendingBytes -= next.bytes;
+        refused.add(dequeue());
       }
       followNewLeader();
       attempts = sendWhatMayGo();
       tickLater();
     }
     givenUp.forEach(flight -> flight.batch.answer(null, reason));
-    refused.forEach(request -> request.outcome.completeExceptionally(reason));
+    refused.forEach(request -> request.outcome().completeExceptionally(reason));
     attempts.forEach(this::follow);
   }
 
@@ -438,23 +569,11 @@ final class GroupCommit {
     List<CompletableFuture<Outcome>> left = new ArrayList<>();
     synchronized (this) {
       closed = true;
-      queue.forEach(request -> left.add(request.outcome));
-      flights.forEach(flight -> flight.batch.requests.forEach(r -> left.add(r.outcome)));
+      queue.forEach(request -> left.add(request.outcome()));
+      flights.forEach(flight -> flight.batch.requests.forEach(r -> left.add(r.outcome())));
     }
     return CompletableFuture.allOf(left.toArray(CompletableFuture[]::new))
         .handle((done, failure) -> null);
-  }
-
-  /** One caller's request: messages to publish, or a command to apply. */
-  private record Request(
-      List<NewMessage> messages,
-      @Nullable SingleCommand command,
-      int bytes,
-      long deadlineNanos,
-      CompletableFuture<Outcome> outcome) {
-    Request(List<NewMessage> messages, @Nullable SingleCommand command, int bytes, long deadline) {
-      this(messages, command, bytes, deadline, new CompletableFuture<>());
-    }
   }
 
   /** Requests that share a submission. */
@@ -467,10 +586,10 @@ final class GroupCommit {
       int from = 0;
       for (Request request : requests) {
         if (outcome == null) {
-          request.outcome.completeExceptionally(failure);
+          request.outcome().completeExceptionally(failure);
         } else {
-          int count = request.command == null ? request.messages.size() : 1;
-          request.outcome.complete(outcome.slice(from, count));
+          int count = request.command() == null ? request.messages().size() : 1;
+          request.outcome().complete(outcome.slice(from, count));
           from += count;
         }
       }

@@ -26,12 +26,6 @@ public record GroupCommitConfig(
   public static final GroupCommitConfig DEFAULT =
       new GroupCommitConfig(512 * KIB, 4096, 16L * MIB, Duration.ofSeconds(10));
 
-  /** Returns this configuration with at most so many pending bytes. */
-  public GroupCommitConfig within(long pendingBytes) {
-    return new GroupCommitConfig(
-        maxBatchBytes, maxBatchMessages, Math.min(maxPendingBytes, pendingBytes), commitTimeout);
-  }
-
   /** Reads the section; problems are collected in {@code yaml}. */
   public static GroupCommitConfig read(ConfigSection yaml) {
     return new GroupCommitConfig(

@@ -9,6 +9,7 @@ import org.raftbroker.storage.ArchiveState;
  * @param leaderId the member that leads; null while unknown
  * @param commitIndex index of a log entry, not of a message; like the other indexes -1 if none
  * @param problem why the replica is out of service or cannot keep up; else null
+ * @param isPruning whether its store still has subjects that a split has given to another shard
  */
 public record ReplicaStatus(
     int shard,
@@ -21,7 +22,8 @@ public record ReplicaStatus(
     long storeBytes,
     long subjects,
     @Nullable String problem,
-    ArchiveState archive) {
+    ArchiveState archive,
+    boolean isPruning) {
   public enum Role {
     /** This node has no replica, and none is arriving. */
     ABSENT,
@@ -37,7 +39,7 @@ public record ReplicaStatus(
   /** Returns the status of a shard of which this node has no replica. */
   public static ReplicaStatus absent(int shard, @Nullable String leaderId) {
     return new ReplicaStatus(
-        shard, Role.ABSENT, leaderId, 0, -1, -1, -1, 0, 0, null, ArchiveState.NONE);
+        shard, Role.ABSENT, leaderId, 0, -1, -1, -1, 0, 0, null, ArchiveState.NONE, false);
   }
 
   public boolean isAbsent() {

@@ -4,11 +4,14 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
@@ -59,6 +62,12 @@ public final class ReplicatedShard implements Shard {
   private final RecentAnswers<Integer, ArchiveState> archiveState;
   private final @Nullable SharedArchive archive;
 
+  // The shards that this node has seen it split into, and their subjects at that time.
+  private final List<Child> children = new CopyOnWriteArrayList<>();
+  private volatile HashRange range;
+
+  private record Child(HashRange range, ReplicatedShard shard) {}
+
   /** The parts of a replica that only its Raft implementation knows. */
   public interface Replica {
     /** Returns whether the replica may be read now. Never blocks: publishes and reads call it. */
@@ -79,6 +88,13 @@ public final class ReplicatedShard implements Shard {
     boolean isNearlyFull();
 
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
+
+    /**
+     * Returns the most unacknowledged bytes that this node's disk allows for one of so many shards.
+     */
+    default long maxPendingBytes(int shards) {
+      return Long.MAX_VALUE;
+    }
   }
 
   /**
@@ -116,7 +132,8 @@ public final class ReplicatedShard implements Shard {
     this.archive = shared.archive;
     this.leaders = new LeaderSearch(number, log, replica::serves, shared, shared.timer::nanoTime);
     this.entries = new EntryQueue(number, log, shared);
-    this.groupCommit = new GroupCommit(number, shared, leaders, entries);
+    this.groupCommit = new GroupCommit(number, shared, leaders, entries, replica::maxPendingBytes);
+    this.range = new HashRange(number, number + 1);
     this.local = new LocalReplica(number, log, reader, shared);
     this.others = new OtherReplicas(number, shared);
     this.settings =
@@ -130,6 +147,36 @@ public final class ReplicatedShard implements Shard {
   @Override
   public int number() {
     return number;
+  }
+
+  /** Returns its subjects, as far as this node knows of splits. Its replica may be behind. */
+  public HashRange range() {
+    return range;
+  }
+
+  /**
+   * Sets its subjects before the first use; {@code onMoved} is told of a higher count of shards.
+   */
+  void begin(HashRange first, IntConsumer onMoved) {
+    range = first;
+    groupCommit.begin(first, onMoved);
+  }
+
+  /** Passes half of its subjects on, once what was sent for them has been answered. */
+  void splitInto(ReplicatedShard child) {
+    groupCommit.splitInto(child.groupCommit);
+    children.add(new Child(range.child(), child));
+    range = range.kept();
+  }
+
+  /** Returns the shard that has a subject now. */
+  private ReplicatedShard owner(Subject subject) {
+    for (Child child : children) {
+      if (child.range.contains(subject)) {
+        return child.shard.owner(subject);
+      }
+    }
+    return this;
   }
 
   @Override
@@ -159,7 +206,7 @@ public final class ReplicatedShard implements Shard {
   private @Nullable BrokerException refusal() {
     BrokerException refusal = notOpen();
     if (refusal == null && archive != null) {
-      refusal = archive.full(number, appliedState());
+      refusal = archive.full(range, appliedState());
     }
     if (refusal == null && !leaders.leads()) {
       leaders.probe(BUSY_PROBE_MILLIS);
@@ -284,11 +331,16 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public CompletableFuture<StoredMessage> fetch(Subject subject, long id) {
-    return anywhere(reads -> reads.fetch(subject, id));
+    return about(subject, reads -> reads.fetch(subject, id));
   }
 
   @Override
   public CompletableFuture<MessageRange> read(
+      Subject subject, long fromId, int maxBytes, long knownHead) {
+    return atOwner(subject, owner -> owner.readOwn(subject, fromId, maxBytes, knownHead));
+  }
+
+  private CompletableFuture<MessageRange> readOwn(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     boolean elsewhere = others.exist();
     if (!elsewhere || replica.serves()) {
@@ -302,27 +354,30 @@ public final class ReplicatedShard implements Shard {
           return here;
         }
       } catch (StoreException e) {
-        if (!elsewhere) {
+        if (!elsewhere && owner(subject) == this) {
           throw e;
         }
       }
     }
-    return others.ask(reads -> reads.read(subject, fromId, maxBytes, knownHead));
+    return owner(subject) == this
+        ? others.ask(
+            unlessMoved(subject, reads -> reads.read(subject, fromId, maxBytes, knownHead)))
+        : read(subject, fromId, maxBytes, knownHead);
   }
 
   @Override
   public CompletableFuture<SubjectBounds> bounds(Subject subject, boolean upToDate) {
-    return anywhere(reads -> reads.bounds(subject, upToDate));
+    return about(subject, reads -> reads.bounds(subject, upToDate));
   }
 
   @Override
   public CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long timeMillis) {
-    return anywhere(reads -> reads.firstIdAtOrAfter(subject, timeMillis));
+    return about(subject, reads -> reads.firstIdAtOrAfter(subject, timeMillis));
   }
 
   @Override
   public CompletableFuture<@Nullable KnownSubject> describe(Subject subject) {
-    return anywhere(reads -> reads.describe(subject));
+    return about(subject, reads -> reads.describe(subject));
   }
 
   @Override
@@ -333,7 +388,7 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public CompletableFuture<SubjectSettings> readSettings(Subject subject) {
-    return anywhere(reads -> reads.readSettings(subject));
+    return about(subject, reads -> reads.readSettings(subject));
   }
 
   @Override
@@ -349,6 +404,34 @@ public final class ReplicatedShard implements Shard {
   @Override
   public CompletableFuture<RaftState> raftState() {
     return anywhere(ShardQueries::raftState);
+  }
+
+  private <T extends @Nullable Object> CompletableFuture<T> about(
+      Subject subject, Function<ShardQueries, CompletableFuture<T>> query) {
+    return atOwner(subject, owner -> owner.anywhere(owner.unlessMoved(subject, query)));
+  }
+
+  /** Asks a subject's shard. A replica that refuses because of a split also reports that split. */
+  private <T extends @Nullable Object> CompletableFuture<T> atOwner(
+      Subject subject, Function<ReplicatedShard, CompletableFuture<T>> query) {
+    ReplicatedShard owner = owner(subject);
+    return query
+        .apply(owner)
+        .exceptionallyCompose(
+            failure ->
+                owner.owner(subject) == owner
+                    ? CompletableFuture.failedFuture(failure)
+                    : atOwner(subject, query));
+  }
+
+  /** Returns a query that ends the search for a replica once its subject has left this shard. */
+  private <T extends @Nullable Object> Function<ShardQueries, CompletableFuture<T>> unlessMoved(
+      Subject subject, Function<ShardQueries, CompletableFuture<T>> query) {
+    return reads ->
+        owner(subject) == this
+            ? query.apply(reads)
+            : CompletableFuture.failedFuture(
+                new BrokerException(Reason.SHARD_INVALID, "shard " + number + " was split"));
   }
 
   /** Asks this node's replica if it serves, otherwise the replicas of other nodes, if any. */
@@ -421,7 +504,14 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public long headHere(Subject subject) {
-    return replica.serves() ? reader.head(subject) : 0;
+    try {
+      return replica.serves() ? reader.head(subject) : 0;
+    } catch (StoreException e) {
+      if (owner(subject) == this) {
+        throw e;
+      }
+      return owner(subject).headHere(subject);
+    }
   }
 
   /** Returns this node's replica alone, for requests of other nodes. */

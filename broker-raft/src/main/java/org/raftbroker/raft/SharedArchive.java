@@ -4,6 +4,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Reason;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
@@ -13,8 +14,8 @@ import org.raftbroker.storage.ArchiveState;
  * What a shard needs to know about the archive: how to read it, and how far it may be behind. Any
  * thread; never blocks.
  *
- * @param maxBacklogBytes most bytes of frames in one shard that are not archived yet; above it, no
- *     more ids are given out
+ * @param maxBacklogBytes most bytes of frames in all shards that are not archived yet; a shard that
+ *     has reached its share gives out no more ids
  */
 public record SharedArchive(Archive archive, long maxBacklogBytes) {
   /** Returns why the shard may change nothing yet; null if it may. */
@@ -30,8 +31,9 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
   }
 
   /** Returns why the shard may give out no more ids now; null if it may. */
-  @Nullable BrokerException full(int shard, ArchiveState state) {
-    boolean full = state.backlogBytes() >= maxBacklogBytes || state.hasTooManyIds();
+  @Nullable BrokerException full(HashRange shard, ArchiveState state) {
+    long shareBytes = maxBacklogBytes / shard.modulus();
+    boolean full = state.backlogBytes() >= shareBytes || state.hasTooManyIds();
     return !full
         ? null
         : new BrokerException(
@@ -40,10 +42,10 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
                 "shard %s has %s messages of %s bytes that are not archived, the limit is %s bytes"
                     + " a shard (archive.maxBacklogBytes) and %s ids; check that Cassandra and"
                     + " PostgreSQL work, and retry later",
-                shard,
+                shard.number(),
                 state.backlogMessages(),
                 state.backlogBytes(),
-                maxBacklogBytes,
+                shareBytes,
                 ArchiveState.MAX_BACKLOG_IDS));
   }
 

@@ -201,7 +201,8 @@ class GroupCommitTest {
         0,
         shared,
         new LeaderSearch(0, log, () -> true, shared, System::nanoTime),
-        new EntryQueue(0, log, shared));
+        new EntryQueue(0, log, shared),
+        shards -> Long.MAX_VALUE);
   }
 
   private static void recordRising(

@@ -163,7 +163,10 @@ public final class BrokerNode {
             budget.mergeBytes());
     ForceNewCluster.survivor(config)
         .beginIfRequested(
-            data, stores, self.id(), earlier -> ControlPlane.aloneIn(earlier, config));
+            data,
+            stores,
+            self.id(),
+            (earlier, shards) -> ControlPlane.aloneIn(earlier, shards, config));
     sharedStorage = archived ? new SharedStorage(config) : null;
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
@@ -186,6 +189,7 @@ public final class BrokerNode {
             clock::millis,
             clock::stampMillis,
             sharedStorage == null ? null : sharedStorage.forShards());
+    peers.reportShardsTo(ratis.shards()::extendTo);
     catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(map, shard));
     Address ownPort = config.listen().grpc().fromThisMachine();
     warmUp =
@@ -196,16 +200,17 @@ public final class BrokerNode {
     feeds = new PeerFeeds(directory, peers, loops);
     delivery =
         new CursorDelivery(ratis.shards(), feeds, config.delivery(), clock, scheduler, metrics);
-    matches = new Matches(ratis.replicatedShards(), scheduler);
+    ratis.shards().afterSplits(delivery::onSplit);
+    matches = new Matches(ratis.shards(), scheduler);
     patterns =
         new PatternDelivery(
             ratis.shards(), matches, new PeerMatches(directory, peers), clock, scheduler, metrics);
     long groupHeapBytes = Runtime.getRuntime().maxMemory() / 8;
-    dispatchers = new Dispatchers(ratis.replicatedShards(), clock, scheduler, groupHeapBytes);
+    dispatchers = new Dispatchers(ratis.shards(), clock, scheduler, groupHeapBytes);
     Leaders leaders = new Leaders(self.id(), ratis.shards(), dispatchers, peers, scheduler);
     groups = new Groups(leaders, clock);
     retention = new RetentionPolicies(self.id(), ratis.shards(), leaders::ask, scheduler);
-    sweepers = new Sweepers(ratis.replicatedShards(), clock, scheduler);
+    sweepers = new Sweepers(ratis.shards(), clock, scheduler);
     applied = ApplyListener.all(delivery, dispatchers, matches, sweepers);
     controlPlane =
         new ControlPlane(
@@ -215,7 +220,7 @@ public final class BrokerNode {
     peerService =
         new PeerService(
             ratis.forwardedSubmissions(),
-            ratis.replicatedShards().stream().map(ReplicatedShard::local).toList(),
+            ratis.shards().map(ReplicatedShard::local),
             ratis.shards(),
             broadcast,
             dispatchers,
@@ -253,7 +258,8 @@ public final class BrokerNode {
             delivery,
             () -> readiness().ready(),
             () -> readiness().reasons(),
-            metrics::activity);
+            metrics::activity,
+            ratis::spareDiskBytes);
     grpc =
         new GrpcServer(
             config.listen().grpc(),
@@ -300,7 +306,7 @@ public final class BrokerNode {
 
   /** Returns the time of the newest log entry in this node's replicas; 0 if there is none. */
   private long newestEntryMillis() {
-    return ratis.replicatedShards().stream().mapToLong(BrokerNode::lastTimeMillis).max().orElse(0);
+    return ratis.shards().all().stream().mapToLong(BrokerNode::lastTimeMillis).max().orElse(0);
   }
 
   private static long lastTimeMillis(ReplicatedShard shard) {
@@ -345,12 +351,12 @@ public final class BrokerNode {
     clock.start(upkeep);
     ratis.start(applied);
     if (sharedStorage != null) {
-      sharedStorage.start(ratis.replicatedShards(), recoverFromArchive, clock::millis, metrics);
+      sharedStorage.start(ratis.shards(), recoverFromArchive, clock::millis, metrics);
     }
     delivery.start();
     dispatchers.start();
-    groups.startRepairs();
-    retention.startRepairs();
+    ratis.shards().watch(shard -> groups.startRepairs(shard.number()));
+    ratis.shards().watch(shard -> retention.startRepairs(shard.number()));
     sweepers.start();
     grpc.start();
     // Waits some seconds for other nodes if they are starting too. Shards elect leaders meanwhile.
@@ -362,7 +368,7 @@ public final class BrokerNode {
     log.atInfo()
         .addKeyValue("node", config.node().id())
         .addKeyValue("cluster", config.cluster().name())
-        .addKeyValue("shards", config.cluster().shards())
+        .addKeyValue("shards", ratis.shards().layout().count())
         .addKeyValue("grpc", config.listen().grpc())
         .addKeyValue("raft", config.listen().raft())
         .addKeyValue("http", config.listen().http())
@@ -390,7 +396,7 @@ public final class BrokerNode {
    */
   private boolean lacksVote(CurrentMap map, Shard shard) {
     return !map.isKnown()
-        || (map.map().isPlacedOn(shard.number(), config.node().id())
+        || (map.map().likelyPlacement(shard.number(), map.first()).contains(config.node().id())
             && !VOTING.contains(shard.status().role()));
   }
 
@@ -437,7 +443,7 @@ public final class BrokerNode {
     if (wrongClock != null) {
       reasons.add(wrongClock);
     }
-    for (ReplicatedShard shard : ratis.replicatedShards()) {
+    for (ReplicatedShard shard : ratis.shards().all()) {
       String impairment = shard.impairment(); // first, because a status may wait for the disk
       String problem = impairment != null ? impairment : problem(shard.status());
       if (problem != null) {
@@ -452,7 +458,7 @@ public final class BrokerNode {
     }
     boolean ready = reasons.isEmpty();
     // Full disks leave a node ready, so that workers, readers and purges still reach it.
-    for (ReplicatedShard shard : ratis.replicatedShards()) {
+    for (ReplicatedShard shard : ratis.shards().all()) {
       BrokerException full = shard.diskFull();
       if (full != null) {
         reasons.add("shard " + shard.number() + " refuses publishes: " + full.getMessage());

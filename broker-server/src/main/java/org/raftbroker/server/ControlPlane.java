@@ -20,6 +20,7 @@ import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.cluster.MapWatcher;
 import org.raftbroker.server.cluster.PlacementDriver;
+import org.raftbroker.server.cluster.SplitRecorder;
 import org.raftbroker.server.cluster.UpgradeDriver;
 import org.raftbroker.server.config.ClusterConfig;
 import org.raftbroker.server.config.NodeConfig;
@@ -49,6 +50,7 @@ final class ControlPlane implements AutoCloseable {
   private final ClusterJoin join;
   private final PlacementDriver placement;
   private final UpgradeDriver upgrade;
+  private final SplitRecorder splits;
   private final ClusterService service;
 
   // Only touched by threads that deliver a new map, one at a time.
@@ -70,7 +72,7 @@ final class ControlPlane implements AutoCloseable {
     Member self = membership.self();
     map.watch(ratis::follow);
     map.watch(this::compareWithConfiguration);
-    ReplicatedShard keeper = ratis.replicatedShards().get(CurrentMap.SHARD);
+    ReplicatedShard keeper = ratis.shards().all().get(CurrentMap.SHARD);
     editor = new MapEditor(map, keeper);
     follower =
         new MapWatcher(
@@ -86,9 +88,10 @@ final class ControlPlane implements AutoCloseable {
             config.upgrade(),
             editor,
             keeper::leads,
-            ratis.replicatedShards(),
+            ratis.shards(),
             sharedStorage == null ? level -> {} : sharedStorage::raiseLevel,
             clock);
+    splits = new SplitRecorder(editor, ratis.shards());
     restore = new Restore(config.restore(), ratis, firstMap(config), self.id());
     join =
         new ClusterJoin(
@@ -111,10 +114,9 @@ final class ControlPlane implements AutoCloseable {
   }
 
   /** Returns the map of a cluster that this node begins alone, after the loss of a majority. */
-  static ClusterMap aloneIn(ClusterMap earlier, NodeConfig config) {
+  static ClusterMap aloneIn(ClusterMap earlier, int shards, NodeConfig config) {
     ClusterMap empty =
-        ClusterMap.of(
-            earlier.replicas(), config.cluster().shards(), List.of(clusterMember(config.self())));
+        ClusterMap.of(earlier.replicas(), shards, List.of(clusterMember(config.self())));
     return Restore.inherit(empty.withPlacements(Placement.of(empty)), earlier);
   }
 
@@ -189,7 +191,8 @@ final class ControlPlane implements AutoCloseable {
       public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint)
           throws IOException {
         // The map that others have may have moved on during a restore.
-        ratis.bootstrap(firstDisks, firstMap(config).placements(), restorePoint, listener);
+        ratis.bootstrap(
+            firstDisks, restore.firstMap(restorePoint).placements(), restorePoint, listener);
       }
 
       @Override
@@ -230,6 +233,7 @@ final class ControlPlane implements AutoCloseable {
     join.start(upkeep);
     placement.start(upkeep);
     upgrade.start(upkeep);
+    splits.start(upkeep);
   }
 
   /** Does now what the timers of {@link #start} would do next. May block. */

@@ -3,7 +3,7 @@ package org.raftbroker.server;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.Archiver;
@@ -30,13 +30,12 @@ final class SharedStorage {
 
   /** Returns the access to the archive that each shard gets. */
   SharedArchive forShards() {
-    return new SharedArchive(
-        archive, config.archive().maxBacklogBytes() / config.cluster().shards());
+    return new SharedArchive(archive, config.archive().maxBacklogBytes());
   }
 
   /** Archives the shards that this node leads, and rebuilds empty ones first if {@code recover}. */
   void start(
-      List<ReplicatedShard> shards,
+      ReplicatedShards shards,
       boolean recover,
       LongSupplier clockMillis,
       ArchiveObserver observer) {

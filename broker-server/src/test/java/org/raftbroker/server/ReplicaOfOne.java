@@ -267,7 +267,8 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
         store.diskBytes(),
         store.subjects(),
         null,
-        store.reader().archive());
+        store.reader().archive(),
+        false);
   }
 
   @Override

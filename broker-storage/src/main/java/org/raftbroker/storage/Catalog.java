@@ -41,7 +41,8 @@ public interface Catalog extends AutoCloseable {
   void record(ArchiveStep step);
 
   /**
-   * Returns subjects of a shard by name, for a new incarnation to start from.
+   * Returns the subjects of one of the first shards by name, for a new incarnation to start from.
+   * They include those that splits have moved to other shards.
    *
    * @param afterName the last name of the previous page; empty for the first page
    */

@@ -25,6 +25,7 @@ import org.raftbroker.retention.Retention;
  * @param backlog ids that the entry gave out and that must be archived
  * @param archived runs that are archived: they leave the backlog, and their messages the store
  * @param clusterMap the cluster map, if the entry replaced it
+ * @param split the state of the last split, if the entry changed it
  */
 public record Changes(
     long term,
@@ -44,7 +45,8 @@ public record Changes(
     List<BacklogRange> archived,
     Kept kept,
     @Nullable VersionedMap clusterMap,
-    GroupChanges groups) {
+    GroupChanges groups,
+    @Nullable SplitState split) {
 
   public Changes {
     subjects = Collections.unmodifiableMap(subjects); // Map.copyOf would lose the order

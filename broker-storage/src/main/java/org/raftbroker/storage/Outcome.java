@@ -1,7 +1,10 @@
 package org.raftbroker.storage;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.OptionalLong;
 
 /**
@@ -10,14 +13,24 @@ import java.util.OptionalLong;
  */
 public final class Outcome {
   /** The submission was not the next one of its origin; nothing was changed. */
-  public static final Outcome OUT_OF_ORDER = new Outcome(false, new long[0], new int[0]);
+  public static final Outcome OUT_OF_ORDER =
+      new Outcome(Kind.OUT_OF_ORDER, new long[0], new int[0]);
+
+  /** A split has moved one of the submission's subjects to another shard; nothing was changed. */
+  public static final Outcome MOVED = new Outcome(Kind.MOVED, new long[0], new int[0]);
 
   /** A command that gives no ids was applied. */
   public static final Outcome NO_IDS = new Outcome(new long[0], new int[0]);
 
   private static final int[] NONE = {};
 
-  private final boolean applied;
+  private enum Kind {
+    APPLIED,
+    OUT_OF_ORDER,
+    MOVED
+  }
+
+  private final Kind kind;
   private final long[] ids;
   private final int[] keyReused;
 
@@ -28,18 +41,18 @@ public final class Outcome {
    *     first message. Owned by this object from now on
    */
   public Outcome(long[] ids, int[] keyReused) {
-    this(true, ids, keyReused);
+    this(Kind.APPLIED, ids, keyReused);
   }
 
-  private Outcome(boolean applied, long[] ids, int[] keyReused) {
-    this.applied = applied;
+  private Outcome(Kind kind, long[] ids, int[] keyReused) {
+    this.kind = kind;
     this.ids = ids;
     this.keyReused = keyReused;
   }
 
-  /** Returns false only for {@link #OUT_OF_ORDER}. */
+  /** Returns false only for {@link #OUT_OF_ORDER} and {@link #MOVED}. */
   public boolean isApplied() {
-    return applied;
+    return kind == Kind.APPLIED;
   }
 
   public int size() {
@@ -115,10 +128,24 @@ public final class Outcome {
     return new Outcome(ids, reused);
   }
 
+  /**
+   * Returns the outcome of a publish whose messages were divided between two shards.
+   *
+   * @param isInSecond the positions of the messages that {@code second} is about
+   */
+  public static Outcome merged(Outcome first, Outcome second, BitSet isInSecond) {
+    List<Outcome> single = new ArrayList<>();
+    int[] taken = {0, 0};
+    for (int i = 0; i < first.size() + second.size(); i++) {
+      single.add(isInSecond.get(i) ? second.slice(taken[1]++, 1) : first.slice(taken[0]++, 1));
+    }
+    return joined(single);
+  }
+
   @Override
   public boolean equals(Object other) {
     return other instanceof Outcome that
-        && applied == that.applied
+        && kind == that.kind
         && Arrays.equals(ids, that.ids)
         && Arrays.equals(keyReused, that.keyReused);
   }
@@ -130,8 +157,8 @@ public final class Outcome {
 
   @Override
   public String toString() {
-    return applied
+    return isApplied()
         ? "ids " + Arrays.toString(ids) + " reused " + Arrays.toString(keyReused)
-        : "out of order";
+        : kind.name().toLowerCase(Locale.ROOT).replace('_', ' ');
   }
 }

@@ -21,6 +21,9 @@ import org.raftbroker.retention.Retention;
  *
  * <p>Every method throws {@link StoreException} if the disk fails or a checksum does not match;
  * nothing partial is returned.
+ *
+ * <p>After a split, lists leave out the {@linkplain SplitState foreign} subjects, except for the
+ * backlog and the journal. What it says about a single foreign subject means nothing.
  */
 public interface ShardReader extends GroupView {
   /**
@@ -130,6 +133,9 @@ public interface ShardReader extends GroupView {
 
   /** Returns the shard's archive state. Never touches the disk. */
   ArchiveState archive();
+
+  /** Returns what the last split has left. Never touches the disk. */
+  SplitState split();
 
   /** Returns the cluster map, if this shard keeps it; at first {@link VersionedMap#NONE}. */
   VersionedMap clusterMap();

@@ -6,6 +6,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.retention.Retention;
 
 /**
@@ -45,9 +46,23 @@ public interface ShardView extends GroupView {
   /** Returns what is not archived yet of the entries up to {@code upToIndex}, in log order. */
   List<BacklogRange> backlog(long upToIndex);
 
+  /** Does what {@link ShardReader#backlog} does. */
+  List<BacklogRange> backlog(long afterIndex, long maxMessages, long maxBytes);
+
   SubjectSettings settings(Subject subject);
 
   Retention retention();
+
+  SplitState split();
+
+  /** Returns subjects by name, including foreign and deleted ones, after {@code afterName}. */
+  List<Subject> allSubjects(String afterName, int limit);
+
+  /** Does what {@link ShardReader#deadLetters} does, including those of foreign subjects. */
+  List<LogDeadLetter> allDeadLetters(Group group, String afterSubject, long afterId, int limit);
+
+  /** Does what {@link ShardReader#groups} does. */
+  List<Group> groups(String afterName, int limit);
 
   /** Returns the groups whose search for older work is not finished, by name. */
   List<Group> searchingGroups();

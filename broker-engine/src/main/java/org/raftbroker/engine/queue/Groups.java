@@ -29,6 +29,7 @@ import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.SettleRequest;
@@ -201,11 +202,11 @@ public record Groups(Leaders leaders, InstantSource clock) {
   }
 
   /**
-   * Begins to compare the copies in the shards that this node leads with the originals, until its
+   * Begins to compare a shard's copies with the originals whenever this node leads it, until its
    * scheduler is closed.
    */
-  public void startRepairs() {
-    for (int shard = 1; shard < leaders.count(); shard++) {
+  public void startRepairs(int shard) {
+    if (shard != SHARD) {
       repairLater(shard, "");
     }
   }
@@ -217,7 +218,8 @@ public record Groups(Leaders leaders, InstantSource clock) {
             .after(REPAIR_PERIOD)
             .thenCompose(
                 due ->
-                    leaders.selfId().equals(leaders.shards().get(shard).leaderId())
+                    shard < leaders.count()
+                            && leaders.selfId().equals(leaders.shards().get(shard).leaderId())
                         ? repair(shard, afterName)
                         : completedFuture(""))
             .whenComplete(
@@ -312,7 +314,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
           .setRemoved(sum.getRemoved() + progress.removed())
           .setStoppedSubjects(sum.getStoppedSubjects() + progress.stoppedSubjects())
           .setDeadLetters(sum.getDeadLetters() + progress.deadLetters())
-          .setSearching(sum.getSearching() || progress.isSearching())
+          .setSearching(sum.getSearching() || progress.isSearching() || part.getPruning())
           .setInFlight(sum.getInFlight() + part.getInFlight())
           .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));
     }
@@ -321,36 +323,44 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Settles valid settlements, and returns their statuses in the same order. */
   public CompletableFuture<List<SettleStatus>> settle(Group group, List<Settlement> settlements) {
-    Map<Integer, List<Settlement>> byShard =
-        settlements.stream().collect(Collectors.groupingBy(this::shardOf));
+    Layout layout = leaders.shards().layout();
+    Function<Settlement, Integer> shardOf =
+        one -> Leaders.shardOf(one.getLease().getSubject(), layout);
     Map<Integer, CompletableFuture<Iterator<SettleStatus>>> statuses = new HashMap<>();
-    byShard.forEach(
-        (shard, own) ->
-            statuses.put(
-                shard,
-                leaders
-                    .ask(
-                        shard,
-                        about(group).setSettle(SettleRequest.newBuilder().addAllSettlements(own)))
-                    .thenApply(answer -> answer.getSettleStatusesList().iterator())));
+    settlements.stream()
+        .collect(Collectors.groupingBy(shardOf))
+        .forEach(
+            (shard, own) ->
+                statuses.put(shard, settle(group, own, shard, layout).thenApply(List::iterator)));
     return CompletableFuture.allOf(statuses.values().toArray(CompletableFuture[]::new))
         .thenApply(
             done ->
                 settlements.stream()
-                    .map(one -> Objects.requireNonNull(statuses.get(shardOf(one))).join().next())
+                    .map(
+                        one ->
+                            Objects.requireNonNull(statuses.get(shardOf.apply(one))).join().next())
                     .toList());
   }
 
-  private int shardOf(Settlement settlement) {
-    return leaders.shardOf(settlement.getLease().getSubject());
+  private CompletableFuture<List<SettleStatus>> settle(
+      Group group, List<Settlement> own, int shard, Layout layout) {
+    return leaders
+        .ask(
+            shard,
+            layout,
+            about(group).setSettle(SettleRequest.newBuilder().addAllSettlements(own)))
+        .thenApply(GroupResponse::getSettleStatusesList)
+        .exceptionallyCompose(
+            failure ->
+                leaders.shards().layout().equals(layout)
+                    ? failedFuture(failure)
+                    : settle(group, own));
   }
 
   /** Applies a step of an administrator to one of the group's subjects. */
   public CompletableFuture<StepResult> apply(Group group, Step step) {
     return leaders
-        .ask(
-            leaders.shardOf(step.subject().name()),
-            about(group).setStep(CommandCodec.toProto(step)))
+        .ask(step.subject(), about(group).setStep(CommandCodec.toProto(step)))
         .thenApply(answer -> new StepResult(answer.getApplied(), answer.getResentId()));
   }
 
@@ -420,8 +430,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
   /** Returns how far each wanted group that has a subject has come in it, by group. */
   public CompletableFuture<List<Position>> positions(Subject subject, Predicate<Group> wanted) {
     return leaders
-        .ask(
-            leaders.shardOf(subject.name()), GroupRequest.newBuilder().setPositions(subject.name()))
+        .ask(subject, GroupRequest.newBuilder().setPositions(subject.name()))
         .thenApply(
             answer -> {
               Set<String> names =
@@ -436,7 +445,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
   public CompletableFuture<Optional<DeadLetter>> deadLetter(Group group, Subject subject, long id) {
     return leaders
         .ask(
-            leaders.shardOf(subject.name()),
+            subject,
             about(group).setDeadLetter(SubjectId.newBuilder().setSubject(subject.name()).setId(id)))
         .thenApply(
             answer -> answer.getDeadLettersList().stream().findFirst().map(GroupFormat::toApi));
@@ -458,9 +467,14 @@ public record Groups(Leaders leaders, InstantSource clock) {
   }
 
   private CompletableFuture<List<GroupResponse>> askAll(Supplier<GroupRequest.Builder> request) {
+    return leaders.shards().withLayout(layout -> askAll(request, layout));
+  }
+
+  private CompletableFuture<List<GroupResponse>> askAll(
+      Supplier<GroupRequest.Builder> request, Layout layout) {
     List<CompletableFuture<GroupResponse>> answers =
-        IntStream.range(0, leaders.count())
-            .mapToObj(shard -> leaders.ask(shard, request.get()))
+        IntStream.range(0, layout.count())
+            .mapToObj(shard -> leaders.ask(shard, layout, request.get()))
             .toList();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> answers.stream().map(CompletableFuture::join).toList());

@@ -11,6 +11,7 @@ import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.Attach;
@@ -36,8 +37,8 @@ public record Leaders(
     return shards.all().size();
   }
 
-  int shardOf(String subject) {
-    return count() == 1 ? 0 : shards.of(Subject.accepted(subject)).number();
+  static int shardOf(String subject, Layout layout) {
+    return layout.count() == 1 ? 0 : layout.shardOf(Subject.accepted(subject));
   }
 
   /** Returns the member that leads a shard; null while unknown. */
@@ -56,7 +57,7 @@ public record Leaders(
 
   Link attach(String memberId, Attach attach, Consumer<DispatchResponse> frames) {
     return memberId.equals(selfId)
-        ? own.get(attach.getShard()).attach(attach, frames)
+        ? own.attach(attach, frames)
         : peers.attach(memberId, attach, frames);
   }
 
@@ -68,6 +69,28 @@ public record Leaders(
     CompletableFuture<GroupResponse> answer = new CompletableFuture<>();
     ask(request.setShard(shard).build(), scheduler.nanoTime() + PATIENCE.toNanos(), answer);
     return answer;
+  }
+
+  /** Does the same, but fails unless the shard has the subjects that it has in a layout. */
+  CompletableFuture<GroupResponse> ask(int shard, Layout layout, GroupRequest.Builder request) {
+    return ask(shard, request.setModulus(layout.range(shard).modulus()));
+  }
+
+  /** Does the same for the shard that has a subject, even if a split moves it meanwhile. */
+  CompletableFuture<GroupResponse> ask(Subject subject, GroupRequest.Builder request) {
+    Layout layout = shards.layout();
+    int shard = layout.shardOf(subject);
+    return ask(shard, layout, request)
+        .exceptionallyCompose(
+            failure ->
+                shards.layout().range(shard).equals(layout.range(shard))
+                    ? failedFuture(failure)
+                    : ask(subject, request));
+  }
+
+  private boolean isOutdated(GroupRequest request) {
+    return request.getModulus() != 0
+        && request.getModulus() != shards.layout().range(request.getShard()).modulus();
   }
 
   private void ask(
@@ -85,7 +108,9 @@ public record Leaders(
                       failure == null
                           ? BrokerException.of(found.getRefusal())
                           : BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE);
-                  if (!refusal.reason().isOutage() || scheduler.nanoTime() - deadlineNanos > 0) {
+                  if (!refusal.reason().isOutage()
+                      || isOutdated(request)
+                      || scheduler.nanoTime() - deadlineNanos > 0) {
                     answer.completeExceptionally(refusal);
                     return;
                   }

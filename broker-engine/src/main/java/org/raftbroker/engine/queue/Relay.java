@@ -1,6 +1,7 @@
 package org.raftbroker.engine.queue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -8,6 +9,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Refusals;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
@@ -21,7 +23,7 @@ import org.raftbroker.time.Scheduler;
 
 /**
  * One worker's stream, at the node that the worker is connected to. It keeps a {@link ShardLink} to
- * the leader of each shard, so that the worker sees neither shards nor elections.
+ * the leader of each shard, so that the worker sees neither shards, elections nor splits.
  *
  * <p>With several shards, slots stay here until a leader reports work. They are then lent in turn,
  * and come back with the end of their batch. So an idle shard never holds a slot, and a busy one
@@ -60,7 +62,8 @@ public final class Relay {
   final boolean isDurable;
 
   private final Client client;
-  private final List<ShardLink> links;
+  private final List<ShardLink> links = new ArrayList<>();
+  private Layout layout;
   private Scheduler.@Nullable Timer timer;
   private int ticks;
   private int nextLender;
@@ -89,11 +92,27 @@ public final class Relay {
     this.worker = worker.toBuilder().clearHeld().build();
     this.groupId = groupId;
     this.client = client;
-    this.links =
-        IntStream.range(0, leaders.count()).mapToObj(shard -> new ShardLink(this, shard)).toList();
-    worker
-        .getHeldList()
-        .forEach(lease -> links.get(leaders.shardOf(lease.getSubject())).hold(lease));
+    this.layout = leaders.shards().layout();
+    IntStream.range(0, layout.count())
+        .forEach(shard -> links.add(new ShardLink(this, layout.range(shard))));
+    worker.getHeldList().forEach(lease -> links.get(shardOf(lease)).hold(lease));
+  }
+
+  private int shardOf(Lease lease) {
+    return Leaders.shardOf(lease.getSubject(), layout);
+  }
+
+  /** Returns whether several shards share the worker's slots. */
+  boolean lends() {
+    return links.size() > 1;
+  }
+
+  /** Divides the links of the shards that were split. They connect again with their next check. */
+  private void followSplits() {
+    while (layout.count() < leaders.count()) {
+      links.add(links.get(layout.parentOf(layout.count()).number()).split());
+      layout = layout.atLeast(links.size());
+    }
   }
 
   public void start() {
@@ -103,9 +122,7 @@ public final class Relay {
 
   public void settle(List<Settlement> settlements) {
     settlements.stream()
-        .collect(
-            Collectors.groupingBy(
-                settlement -> leaders.shardOf(settlement.getLease().getSubject())))
+        .collect(Collectors.groupingBy(settlement -> shardOf(settlement.getLease())))
         .forEach((shard, own) -> links.get(shard).settle(own));
   }
 
@@ -207,7 +224,7 @@ public final class Relay {
    */
   void lend(@Nullable ShardLink asking) {
     boolean isIsolated = isolate();
-    if (links.size() == 1) {
+    if (!lends()) {
       return;
     }
     int free =
@@ -249,6 +266,7 @@ public final class Relay {
   }
 
   private void tick() {
+    followSplits();
     links.forEach(ShardLink::check);
     // In time for the worker to state its leases at another node, before they become unsafe.
     if (links.stream().allMatch(ShardLink::isCutOff)

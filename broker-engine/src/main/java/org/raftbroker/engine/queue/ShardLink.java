@@ -12,7 +12,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
@@ -49,6 +51,7 @@ final class ShardLink {
 
   private final Relay relay;
   private final int shard;
+  private HashRange range;
   private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
   private final Deque<Settlement> unanswered = new ArrayDeque<>();
 
@@ -78,9 +81,10 @@ final class ShardLink {
   private int isolation;
   private int confirmedIsolation;
 
-  ShardLink(Relay relay, int shard) {
+  ShardLink(Relay relay, HashRange range) {
     this.relay = relay;
-    this.shard = shard;
+    this.shard = range.number();
+    this.range = range;
     this.heardNanos = relay.loop.nanoTime();
     this.heldUntilNanos = heardNanos + Link.HELD_NANOS;
   }
@@ -89,9 +93,40 @@ final class ShardLink {
     leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
   }
 
+  /**
+   * Disconnects, and returns a link to the new shard with what belongs to its subjects. Both
+   * leaders see a worker that returns after an election.
+   */
+  ShardLink split() {
+    disconnect();
+    ShardLink child = new ShardLink(relay, range.child());
+    range = range.kept();
+    child.attempt = attempt;
+    child.heardNanos = heardNanos;
+    child.heldUntilNanos = heldUntilNanos;
+    child.isConfirmed = isConfirmed;
+    child.hasLeft = hasLeft;
+    for (List<Lease> batch : leasesByToken.values()) {
+      batch.stream().filter(child::owns).forEach(child::hold);
+    }
+    leasesByToken.keySet().removeAll(child.leasesByToken.keySet()); // a batch has one subject
+    child.extensions.putAll(extensions);
+    child.extensions.keySet().retainAll(child.leasesByToken.keySet());
+    extensions.keySet().retainAll(leasesByToken.keySet());
+    List<Settlement> all = List.copyOf(unanswered);
+    unanswered.clear();
+    unansweredTextBytes = 0;
+    all.forEach(one -> (child.owns(one.getLease()) ? child : this).settle(List.of(one)));
+    return child;
+  }
+
+  private boolean owns(Lease lease) {
+    return range.contains(Subject.accepted(lease.getSubject()));
+  }
+
   void connect() {
     String member = relay.leaders.of(shard);
-    if (relay.isClosed() || link != null || member == null) {
+    if (relay.isClosed() || hasLeft || link != null || member == null) {
       return; // the next check tries again
     }
     int thisAttempt = ++attempt;
@@ -114,7 +149,8 @@ final class ShardLink {
                 .setGroupId(relay.groupId)
                 .setWorker(worker)
                 .setAttempt(attempt)
-                .setBorrows(relay.leaders.count() > 1)
+                .setModulus(range.modulus())
+                .setBorrows(relay.lends())
                 .setDurable(relay.isDurable)
                 .build(),
             frame -> relay.loop.execute(() -> receive(thisAttempt, frame)));

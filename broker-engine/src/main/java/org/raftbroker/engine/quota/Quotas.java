@@ -12,6 +12,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.raftbroker.engine.policy.Policy;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -95,20 +97,27 @@ public final class Quotas {
     for (Tenant tenant : tenants) {
       Set<Subject> subjects = new HashSet<>();
       long bytes = 0;
+      Layout layout = shards.layout();
       if (tenant.getMaxStoredBytes() > 0 || tenant.getMaxSubjects() > 0) {
-        for (Shard shard : shards.all()) {
+        for (Shard shard : shards.all().subList(0, layout.count())) {
           for (String prefix : Policy.prefixes(tenant)) {
             bytes +=
-                count(shard, prefix, tenant.getMaxSubjects() > 0 ? subjects::add : subject -> {});
+                count(
+                    shard,
+                    layout.range(shard.number()),
+                    prefix,
+                    tenant.getMaxSubjects() > 0 ? subjects::add : subject -> {});
           }
         }
       }
-      usage(tenant).counted(subjects, bytes);
+      if (shards.layout().equals(layout)) { // otherwise subjects may have moved past the count
+        usage(tenant).counted(subjects, bytes);
+      }
     }
   }
 
   /** Passes on the subjects that begin with a prefix, and returns their bytes. */
-  private static long count(Shard shard, String prefix, Consumer<Subject> existing)
+  private static long count(Shard shard, HashRange range, String prefix, Consumer<Subject> existing)
       throws InterruptedException, ExecutionException {
     long bytes = 0;
     String after = "";
@@ -117,6 +126,9 @@ public final class Quotas {
       page = shard.subjects(prefix, after, PAGE).get();
       for (KnownSubject known : page) {
         after = known.subject().name();
+        if (!range.contains(known.subject())) {
+          continue; // the replica has not applied a split yet
+        }
         bytes += known.state().stored().bytes();
         if (!known.state().isDeleted()) {
           existing.accept(known.subject());

@@ -10,6 +10,7 @@ import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.SetRetentionResponse;
@@ -113,10 +114,18 @@ public record RetentionPolicies(
 
   /** Returns what a policy would remove now. */
   public CompletableFuture<SetRetentionResponse> preview(RetentionPolicy policy) {
-    return IntStream.range(0, shards.all().size())
+    return shards.withLayout(layout -> preview(policy, layout));
+  }
+
+  private CompletableFuture<SetRetentionResponse> preview(RetentionPolicy policy, Layout layout) {
+    return IntStream.range(0, layout.count())
         .mapToObj(
             shard ->
-                ask.apply(shard, GroupRequest.newBuilder().setPreview(policy.toProto()))
+                ask.apply(
+                        shard,
+                        GroupRequest.newBuilder()
+                            .setPreview(policy.toProto())
+                            .setModulus(layout.range(shard).modulus()))
                     .thenApply(GroupResponse::getPreview))
         .reduce((one, other) -> one.thenCombine(other, RetentionPolicies::sum))
         .orElseThrow();
@@ -133,11 +142,13 @@ public record RetentionPolicies(
   }
 
   /**
-   * Begins to compare the copies in the shards that this node leads with the original, until its
+   * Begins to compare a shard's copy with the original whenever this node leads it, until its
    * scheduler is closed.
    */
-  public void startRepairs() {
-    IntStream.range(1, shards.all().size()).forEach(this::repairLater);
+  public void startRepairs(int shard) {
+    if (shard != 0) {
+      repairLater(shard);
+    }
   }
 
   private void repairLater(int shard) {
@@ -146,7 +157,7 @@ public record RetentionPolicies(
             .after(REPAIR_PERIOD)
             .thenCompose(
                 due ->
-                    selfId.equals(shards.get(shard).leaderId())
+                    shard < shards.layout().count() && selfId.equals(shards.get(shard).leaderId())
                         ? repair(shard)
                         : completedFuture(false))
             .whenComplete(

@@ -3,13 +3,14 @@ package org.raftbroker.engine.retention;
 import java.time.InstantSource;
 import java.util.List;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.time.Scheduler;
 
 /** This node's sweepers, one for each shard, on one thread. Any thread; nothing blocks. */
 public final class Sweepers implements ApplyListener, AutoCloseable {
   private final Scheduler thread;
+  private final ReplicatedShards shards;
   private final List<Sweeper> byShard;
 
   /**
@@ -17,13 +18,14 @@ public final class Sweepers implements ApplyListener, AutoCloseable {
    *
    * @param clock the time of the cluster
    */
-  public Sweepers(List<ReplicatedShard> shards, InstantSource clock, Scheduler scheduler) {
+  public Sweepers(ReplicatedShards shards, InstantSource clock, Scheduler scheduler) {
     thread = scheduler.fork("retention", 1);
-    byShard = shards.stream().map(shard -> new Sweeper(shard, clock, thread)).toList();
+    this.shards = shards;
+    byShard = shards.map(shard -> new Sweeper(shard, clock, thread));
   }
 
   public void start() {
-    byShard.forEach(Sweeper::start);
+    shards.watch(shard -> byShard.get(shard.number()).start());
   }
 
   @Override

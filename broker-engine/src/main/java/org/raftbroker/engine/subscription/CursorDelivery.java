@@ -82,9 +82,9 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   @Override
   public CompletableFuture<Subscription> follow(Subject subject, long fromId, Outbound outbound) {
     SubscribedSubject subscribed = subjects.join(subject);
-    if (!subscribed.shard.servesHere()) {
+    if (!subscribed.shard().servesHere()) {
       subjects.leave(subscribed);
-      return CompletableFuture.failedFuture(nothingToFollow(subscribed.shard));
+      return CompletableFuture.failedFuture(nothingToFollow(subscribed.shard()));
     }
     return subscribe(subscribed, new Start.FromId(fromId), Subscription.For.NODE, outbound);
   }
@@ -184,8 +184,21 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     reads.threads.execute(() -> ofShard(shard).forEach(CursorDelivery::feed));
   }
 
+  /**
+   * Records that this node has learned of a split, after which subjects may need another source.
+   */
+  public void onSplit() {
+    reads.threads.execute(() -> subjects.all().forEach(CursorDelivery::feedAfterSplit));
+  }
+
+  private static void feedAfterSplit(SubscribedSubject subscribed) {
+    feed(subscribed);
+    // The new replica may have started before the subject counted as its own.
+    readHeadThen(subscribed, LoopSubscriptions::wake);
+  }
+
   private Stream<SubscribedSubject> ofShard(int shard) {
-    return subjects.all().stream().filter(subscribed -> subscribed.shard.number() == shard);
+    return subjects.all().stream().filter(subscribed -> subscribed.shard().number() == shard);
   }
 
   @Override
@@ -307,8 +320,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   private static void feed(SubscribedSubject subscribed) {
     try {
-      if (!subscribed.shard.servesHere()) {
-        subscribed.endFollowed(nothingToFollow(subscribed.shard));
+      if (!subscribed.shard().servesHere()) {
+        subscribed.endFollowed(nothingToFollow(subscribed.shard()));
       }
       subscribed.feed();
     } catch (RuntimeException e) {
@@ -329,7 +342,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     try {
       subscribed.readHead();
     } catch (RuntimeException e) {
-      if (!subscribed.shard.servesElsewhere()) {
+      if (!subscribed.shard().servesElsewhere()) {
         subscribed.endAll(subscribed.refusal(e));
       }
       return; // another node will be followed

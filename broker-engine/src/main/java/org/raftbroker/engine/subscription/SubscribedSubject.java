@@ -17,6 +17,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StoreException;
@@ -31,8 +32,8 @@ final class SubscribedSubject implements Feeds.Receiver {
   private static final Logger log = LoggerFactory.getLogger(SubscribedSubject.class);
 
   final Subject subject;
-  final Shard shard;
   final SubjectTail tail;
+  private final Shards shards;
   private final SubscribedSubjects all;
   private final Feeds feeds;
   private final AtomicLong head = new AtomicLong();
@@ -42,20 +43,26 @@ final class SubscribedSubject implements Feeds.Receiver {
   // SubscribedSubjects, one thread at a time.
   int members;
 
-  // Only touched on the shard's apply thread.
-  private boolean touched;
+  // Only touched on the shard's apply thread; around a split, on those of both halves.
+  private volatile boolean touched;
 
   // Guarded by this. If not null, messages come from another node.
   private Feeds.@Nullable Feed feed;
+  private int feedShard;
   private boolean closed;
 
   SubscribedSubject(
-      Subject subject, Shard shard, SubjectTail tail, SubscribedSubjects all, Feeds feeds) {
+      Subject subject, Shards shards, SubjectTail tail, SubscribedSubjects all, Feeds feeds) {
     this.subject = subject;
-    this.shard = shard;
+    this.shards = shards;
     this.tail = tail;
     this.all = all;
     this.feeds = feeds;
+  }
+
+  /** Returns the subject's shard, which a split can change. */
+  Shard shard() {
+    return shards.of(subject);
   }
 
   /**
@@ -112,9 +119,15 @@ final class SubscribedSubject implements Feeds.Receiver {
    */
   void followElsewhere() {
     synchronized (this) {
-      if (closed || feed != null || shard.servesHere() || !shard.servesElsewhere()) {
+      Shard shard = shard();
+      boolean isFollowing = feed != null && feedShard == shard.number();
+      if (closed || isFollowing || shard.servesHere() || !shard.servesElsewhere()) {
         return;
       }
+      if (feed != null) {
+        feed.stop();
+      }
+      feedShard = shard.number();
       feed = feeds.follow(shard.number(), subject, head() + 1, this);
     }
   }
@@ -125,7 +138,7 @@ final class SubscribedSubject implements Feeds.Receiver {
    * for a moment; the tail ignores duplicates. May read from disk.
    */
   void feed() {
-    if (!shard.servesHere()) {
+    if (!shard().servesHere()) {
       followElsewhere();
       return;
     }
@@ -178,7 +191,7 @@ final class SubscribedSubject implements Feeds.Receiver {
 
   /** Reads the head of this node's replica. May read from disk. */
   void readHead() {
-    raiseHead(shard.headHere(subject));
+    raiseHead(shard().headHere(subject));
   }
 
   /**
@@ -190,7 +203,7 @@ final class SubscribedSubject implements Feeds.Receiver {
    */
   CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
-    return shard
+    return shard()
         .read(subject, fromId, maxBytes, known)
         .thenApply(
             run -> {
@@ -206,13 +219,13 @@ final class SubscribedSubject implements Feeds.Receiver {
   CompletableFuture<Long> firstId(Start start) {
     // Starting with new messages, or at a time, requires the newest state.
     boolean upToDate = start instanceof Start.New || start instanceof Start.FromTime;
-    return shard.bounds(subject, upToDate).thenCompose(bounds -> firstId(start, bounds));
+    return shard().bounds(subject, upToDate).thenCompose(bounds -> firstId(start, bounds));
   }
 
   private CompletableFuture<Long> firstId(Start start, SubjectBounds bounds) {
     raiseHead(bounds.head());
     if (start instanceof Start.FromTime from) {
-      return shard.firstIdAtOrAfter(subject, from.millis());
+      return shard().firstIdAtOrAfter(subject, from.millis());
     }
     if (start instanceof Start.New) {
       return CompletableFuture.completedFuture(bounds.head() + 1);
@@ -273,7 +286,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     }
     if (cause instanceof StoreException) {
       log.atWarn()
-          .addKeyValue("shard", shard.number())
+          .addKeyValue("shard", shard().number())
           .addKeyValue("subject", subject)
           .addKeyValue("cause", cause.getMessage())
           .log("subscription ended because the store cannot be read");
@@ -281,7 +294,7 @@ final class SubscribedSubject implements Feeds.Receiver {
       // A defect of the broker. Continuing could skip messages, so the stream ends.
       log.atError()
           .setCause(cause)
-          .addKeyValue("shard", shard.number())
+          .addKeyValue("shard", shard().number())
           .addKeyValue("subject", subject)
           .log("subscription failed unexpectedly");
     }
@@ -294,7 +307,7 @@ final class SubscribedSubject implements Feeds.Receiver {
         String.format(
             "this node %s shard %s, which \"%s\" belongs to; see this node's log for the cause."
                 + " Resume at another node after the last id received",
-            what, shard.number(), subject));
+            what, shard().number(), subject));
   }
 
   private void raiseHead(long id) {

@@ -30,8 +30,7 @@ final class SubscribedSubjects {
         (name, there) -> {
           SubscribedSubject subscribed =
               there == null
-                  ? new SubscribedSubject(
-                      name, shards.of(name), new SubjectTail(memory), this, feeds)
+                  ? new SubscribedSubject(name, shards, new SubjectTail(memory), this, feeds)
                   : there;
           subscribed.members++;
           return subscribed;

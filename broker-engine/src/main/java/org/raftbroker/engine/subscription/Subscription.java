@@ -228,7 +228,7 @@ public final class Subscription {
 
   /** Runs on a reading thread. Reads the local store, or waits for the archive or another node. */
   private void readWhereItIs(ReadThreads.Permits here, long fromId, int maxBytes) {
-    if (subject.shard.isStoredHere(subject.subject, fromId)) {
+    if (subject.shard().isStoredHere(subject.subject, fromId)) {
       readRun(here, fromId, maxBytes);
       return;
     }

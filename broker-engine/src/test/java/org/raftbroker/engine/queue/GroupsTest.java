@@ -12,8 +12,9 @@ import org.raftbroker.engine.LeaderOfOne;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
+import org.raftbroker.message.Layout;
 import org.raftbroker.proto.log.LogGroupSettings;
-import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 
 /** One node that leads two shards with real stores. */
@@ -25,23 +26,22 @@ final class GroupsTest {
   void copiesThatADeadNodeLeftBehindAreRepaired(@TempDir Path directory) {
 
     try (LeaderOfOne original = new LeaderOfOne(directory.resolve("0"), 1 << 20);
-        LeaderOfOne copy = new LeaderOfOne(directory.resolve("1"), 1 << 20);
-        Dispatchers dispatchers =
-            new Dispatchers(
-                List.of(original.shard, copy.shard), original, original.timer, 1 << 20)) {
+        LeaderOfOne copy = new LeaderOfOne(directory.resolve("1"), 1 << 20, 1)) {
+      var shards = new ReplicatedShards(Layout.of(2), List.of(original.shard, copy.shard)::get);
+      Dispatchers dispatchers = new Dispatchers(shards, original, original.timer, 1 << 20);
       Group changed = group("changed", 1);
       List<Group> wanted = List.of(changed.soughtTo(0, 2), group("created", 3), group("kept", 4));
       store(original, wanted);
       store(copy, List.of(changed, group("deleted", 5), group("kept", 4)));
-      Shards shards = new Shards(List.of(original.shard, copy.shard));
 
       new Groups(new Leaders("n1", shards, dispatchers, original, original.timer), original)
-          .startRepairs();
+          .startRepairs(1);
 
       await()
           .atMost(BOUND)
           .untilAsserted(() -> assertThat(copy.shard.reader().groups("", 9)).isEqualTo(wanted));
       assertThat(original.shard.reader().groups("", 9)).isEqualTo(wanted);
+      dispatchers.close();
     }
   }
 

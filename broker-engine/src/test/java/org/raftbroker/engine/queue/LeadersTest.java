@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -22,7 +21,6 @@ import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.proto.peer.GroupResponse;
-import org.raftbroker.raft.Shards;
 
 class LeadersTest {
   @TempDir Path directory;
@@ -43,9 +41,9 @@ class LeadersTest {
 
   private GroupResponse askLeaderThatRefusesOnce(Reason reason) {
     try (LeaderOfOne n1 = new LeaderOfOne(directory, 1 << 20);
-        Dispatchers own = new Dispatchers(List.of(n1.shard), n1, n1.timer, 1 << 20)) {
-      Shards shards = new Shards(List.of(n1.shard));
-      return new Leaders("n2", shards, own, new RefusesOnce(reason), n1.timer)
+        Dispatchers own = new Dispatchers(n1.shards, n1, n1.timer, 1 << 20)) {
+
+      return new Leaders("n2", n1.shards, own, new RefusesOnce(reason), n1.timer)
           .ask(0, GroupRequest.newBuilder())
           .join();
     }

@@ -6,11 +6,13 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
@@ -30,6 +32,7 @@ import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
+import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.RegisterWorker;
@@ -38,6 +41,7 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SkipIds;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -57,6 +61,7 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.ShardView.ExpiringMessage;
+import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 
@@ -89,6 +94,7 @@ public final class Applier {
   private final ShardView view;
   private final Entry entry;
   private final long nowMillis;
+  private final HashRange range;
 
   private final Map<Subject, SubjectState> subjects = new LinkedHashMap<>();
   private final List<StoredMessage> messages = new ArrayList<>();
@@ -99,6 +105,7 @@ public final class Applier {
   private List<ExpiringMessage> expiredMessages = List.of();
   private List<ExpiringKeys> expiredKeys = List.of();
   private boolean expired;
+  private boolean prunes;
   private final Backlog backlog;
   private final Map<Subject, SubjectSettings> newSettings = new LinkedHashMap<>();
   private final SubjectLimits limits;
@@ -119,6 +126,7 @@ public final class Applier {
   private Applier(ShardView view, Entry entry) {
     this.view = view;
     this.entry = entry;
+    this.range = view.split().range();
     // A new leader's clock may be behind the old one's, but a subject's time must not go back.
     this.nowMillis = Math.max(entry.leaderTimeMillis(), view.lastTimeMillis());
     this.lastSubjectNumber = view.lastSubjectNumber();
@@ -131,20 +139,32 @@ public final class Applier {
     }
     this.groupEdits = new GroupEdits(view);
     this.work = new PendingWork(view, groupEdits, nowMillis);
-    this.groups = new GroupRules(groupEdits, work, new SubjectsOfGroups(), nowMillis);
+    this.groups = new GroupRules(groupEdits, work, new SubjectsOfGroups(), range, nowMillis);
   }
 
   public static Applied apply(ShardView view, Entry entry) {
-    return new Applier(view, entry).apply();
+    return new Applier(view, entry).apply(false);
   }
 
-  private Applied apply() {
+  /**
+   * Returns what an entry that splits a shard changes in the copy that becomes the new shard.
+   *
+   * @param view the parent before the entry
+   */
+  public static Changes applyInChild(ShardView view, Entry entry) {
+    return new Applier(view, entry).apply(true).changes();
+  }
+
+  private Applied apply(boolean isChild) {
     List<Outcome> outcomes = new ArrayList<>(entry.submissions().size());
     for (Submission submission : entry.submissions()) {
       outcomes.add(applyOnce(submission));
     }
     // Last, so that no command meets a subject that is half forgotten.
-    retained.forEach(this::retain);
+    retained.stream().filter(range::contains).forEach(this::retain);
+    SplitState pruned = prunes ? new Pruning(view, groupEdits, this::prune).next() : null;
+    SplitShard split = entry.split(range);
+    SplitState nextSplit = split == null ? pruned : split(split.range(), isChild);
     Changes changes =
         new Changes(
             entry.term(),
@@ -171,8 +191,41 @@ public final class Applier {
                 forgotten,
                 retention.equals(view.retention()) ? null : retention),
             clusterMap,
-            groupEdits.changes(work.wakeups(this::known, forgotten)));
+            groupEdits.changes(work.wakeups(this::known, forgotten)),
+            nextSplit);
     return new Applied(changes, outcomes);
+  }
+
+  private SplitState split(HashRange before, boolean isChild) {
+    if (isChild) {
+      // The parent keeps the totals, so that their sums stay the same.
+      for (Group stored : view.groups("", Integer.MAX_VALUE)) {
+        Optional.ofNullable(groupEdits.group(stored.name())).ifPresent(groupEdits::resetTotals);
+      }
+    }
+    return new SplitState(
+        isChild ? before.child() : before.kept(),
+        entry.logIndex(),
+        isChild,
+        SplitState.Pruned.NOTHING);
+  }
+
+  /** Deletes a foreign subject from the store only, and returns its last state. */
+  private SubjectState prune(Subject subject) {
+    SubjectState state = subject(subject);
+    if (state.kept().removedId() < state.lastId()) {
+      removeAll(subject, state);
+    }
+    subjects.put(subject, subject(subject));
+    removals.add(subject);
+    forgotten.add(subject);
+    if (!settings(subject).equals(SubjectSettings.DEFAULT)) {
+      newSettings.put(subject, SubjectSettings.DEFAULT);
+    }
+    if (agingId(subject) != 0) {
+      aging.put(subject, 0L);
+    }
+    return state;
   }
 
   private Map<Subject, Boolean> removals() {
@@ -190,7 +243,7 @@ public final class Applier {
 
   private Outcome applyOnce(Submission submission) {
     if (submission.origin() == Submission.NO_ORIGIN) {
-      return apply(submission.command());
+      return submission.command().isWithin(range) ? apply(submission.command()) : Outcome.MOVED;
     }
     OriginState origin =
         origins.getOrDefault(submission.origin(), view.origins().get(submission.origin()));
@@ -204,6 +257,10 @@ public final class Applier {
     }
     if (submission.sequence() > origin.lastSequence() + 1) {
       return Outcome.OUT_OF_ORDER;
+    }
+    // Only now, because a submission that was applied before the split must keep its outcome.
+    if (!submission.command().isWithin(range)) {
+      return Outcome.MOVED;
     }
     Outcome outcome = apply(submission.command());
     forgottenOrigins.remove(submission.origin()); // no longer silent
@@ -251,6 +308,10 @@ public final class Applier {
     }
     if (command instanceof Expire expire) {
       return expire(expire);
+    }
+    if (command instanceof SplitShard || command instanceof PruneSubjects) {
+      prunes |= command instanceof PruneSubjects; // both take effect at the end of the entry
+      return Outcome.NO_IDS;
     }
     if (command instanceof SkipIds) {
       retention = retention.withRestoreFloor(Retention.UNDECIDED);
@@ -585,7 +646,7 @@ public final class Applier {
 
   private Outcome markRemoved(MarkRemoved mark) {
     SubjectState state = known(mark.subject());
-    if (state == null || !backlog.isOpen()) {
+    if (state == null || !backlog.isOpen() || !range.contains(mark.subject())) {
       return Outcome.NO_IDS;
     }
     long fromId = state.kept().removedId() + 1;

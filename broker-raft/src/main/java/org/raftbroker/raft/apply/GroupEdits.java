@@ -86,6 +86,11 @@ final class GroupEdits implements GroupView {
     return counts.computeIfAbsent(group.name(), name -> new Counts(group.progress()));
   }
 
+  void resetTotals(Group group) {
+    counts(group).settled = 0;
+    counts(group).removed = 0;
+  }
+
   @Override
   public List<Group> groupsOf(Subject subject) {
     List<Group> groups = groupsBySubject.get(subject);

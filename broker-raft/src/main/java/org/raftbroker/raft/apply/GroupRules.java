@@ -10,6 +10,7 @@ import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
@@ -24,7 +25,8 @@ import org.raftbroker.storage.GroupChanges.WorkerKey;
 import org.raftbroker.storage.SubjectState;
 
 /** Decides what the commands of groups change, for one entry. */
-record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long nowMillis) {
+record GroupRules(
+    GroupEdits edits, PendingWork work, Subjects subjects, HashRange range, long nowMillis) {
   /** The header of a resent dead letter that has its first id. */
   private static final String RESENT_FROM = "raftbroker-resent-from";
 
@@ -97,6 +99,9 @@ record GroupRules(GroupEdits edits, PendingWork work, Subjects subjects, long no
 
   private StepResult apply(Group group, Step step) {
     Subject subject = step.subject();
+    if (!range.contains(subject)) {
+      return StepResult.REJECTED; // its leader ends its term, and the worker asks the new shard
+    }
     Cursor cursor = edits.cursor(group, subject);
     SubjectState state = subjects.state(subject);
     if (step.kind() == Step.Kind.SCHEDULE) {

@@ -195,6 +195,7 @@ final class PendingWork {
   private void found(Group group, Subject subject, SubjectState state) {
     if (state.firstId() <= state.head().messageId()
         && group.covers(subject)
+        && view.split().range().contains(subject)
         && edits.pending(group, subject) == null) {
       enter(group, subject, state, state, state.head().millis());
     }

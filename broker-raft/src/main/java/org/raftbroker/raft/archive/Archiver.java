@@ -2,12 +2,15 @@ package org.raftbroker.raft.archive;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.archive.Proposals.NotProposedException;
 import org.raftbroker.raft.archive.ShardArchiver.Result;
 import org.raftbroker.storage.Archive;
@@ -32,7 +35,9 @@ public final class Archiver implements AutoCloseable {
 
   private static final long MAX_RETRY_MILLIS = 10_000;
 
-  private final List<ShardThread> threads = new ArrayList<>();
+  private final ReplicatedShards shards;
+  private final Function<ReplicatedShard, ShardThread> newThread;
+  private final List<ShardThread> threads = new CopyOnWriteArrayList<>();
   private final CountDownLatch closing = new CountDownLatch(1);
   private final long intervalMillis;
 
@@ -40,7 +45,7 @@ public final class Archiver implements AutoCloseable {
    * @param recover whether empty shards may start from what the catalog knows of them
    */
   public Archiver(
-      List<ReplicatedShard> shards,
+      ReplicatedShards shards,
       Archive archive,
       Catalog catalog,
       ArchiveConfig config,
@@ -48,18 +53,31 @@ public final class Archiver implements AutoCloseable {
       LongSupplier clockMillis,
       ArchiveObserver observer) {
     this.intervalMillis = config.interval().toMillis();
-    // An eighth of the heap for the node.
-    long maxUnsettledBytes = Runtime.getRuntime().maxMemory() / 8 / Math.max(1, shards.size());
-    for (ReplicatedShard shard : shards) {
-      ShardArchiver archiver =
-          new ShardArchiver(
-              shard, archive, catalog, config, maxUnsettledBytes, recover, clockMillis, observer);
-      threads.add(new ShardThread(shard.number(), archiver, observer));
-    }
+    this.shards = shards;
+    long maxUnsettledBytes = Runtime.getRuntime().maxMemory() / 8;
+    this.newThread =
+        shard ->
+            new ShardThread(
+                shard.number(),
+                new ShardArchiver(
+                    shard,
+                    archive,
+                    catalog,
+                    config,
+                    maxUnsettledBytes,
+                    recover,
+                    clockMillis,
+                    observer),
+                observer);
   }
 
   public void start() {
-    threads.forEach(ShardThread::start);
+    shards.watch(
+        shard -> {
+          ShardThread thread = newThread.apply(shard);
+          threads.add(thread);
+          thread.start();
+        });
   }
 
   /** Returns why shards that this node leads are not being archived now; empty if all are. */

@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -76,6 +77,9 @@ final class ShardArchiver {
   // Steps that are written but not settled yet, oldest first. The next leader writes them again.
   private final Deque<Written> written = new ArrayDeque<>();
 
+  // After a split, both halves have the same backlog, and each archives its own subjects.
+  private HashRange range = HashRange.ALL;
+
   /** A subject's newest message in a step. */
   private record LastMessage(long id, int checksum) {
     static LastMessage of(StoredMessage message) {
@@ -96,8 +100,8 @@ final class ShardArchiver {
       Receipt receipt) {}
 
   /**
-   * @param maxUnsettledBytes heap for steps that wait until the archive has fsynced them; the last
-   *     one may exceed it
+   * @param maxUnsettledBytes heap, in all shards together, for steps that wait until the archive
+   *     has fsynced them; the last one may exceed it
    */
   ShardArchiver(
       ReplicatedShard shard,
@@ -130,6 +134,10 @@ final class ShardArchiver {
       opening.open();
       return Result.MORE;
     }
+    if (!range.equals(reader.split().range())) {
+      range = reader.split().range();
+      written.clear(); // these steps may have subjects of the other half
+    }
     boolean settled = settle(state);
     Result moved = settled ? Result.MORE : write(state.archivedIndex());
     return remove() ? Result.MORE : moved;
@@ -138,7 +146,8 @@ final class ShardArchiver {
   /** Writes the next part of the backlog to the archive. */
   private Result write(long archivedIndex) throws InterruptedException {
     Written last = written.peekLast();
-    if (written.stream().mapToLong(Written::heapBytes).sum() >= maxUnsettledBytes) {
+    if (written.stream().mapToLong(Written::heapBytes).sum()
+        >= maxUnsettledBytes / shard.range().modulus()) {
       return Result.IDLE;
     }
     long afterIndex = last == null ? archivedIndex : last.upToIndex;
@@ -148,7 +157,8 @@ final class ShardArchiver {
       return Result.IDLE;
     }
     long startNanos = System.nanoTime();
-    List<BacklogRange> joined = BacklogRange.joined(runs);
+    List<BacklogRange> joined =
+        BacklogRange.joined(runs.stream().filter(run -> range.contains(run.subject())).toList());
     List<StoredMessage> messages = new ArrayList<>();
     for (BacklogRange run : joined) {
       if (run.messages() > 0 && !read(run, messages)) {
@@ -161,7 +171,7 @@ final class ShardArchiver {
                 messages.stream().filter(this::isKept).toList(), clockMillis.getAsLong()));
     Map<Subject, LastMessage> lastMessages = new HashMap<>();
     messages.forEach(message -> lastMessages.put(message.subject(), LastMessage.of(message)));
-    long bytes = runs.stream().mapToLong(BacklogRange::bytes).sum();
+    long bytes = joined.stream().mapToLong(BacklogRange::bytes).sum();
     written.add(
         new Written(
             afterIndex,
@@ -174,8 +184,9 @@ final class ShardArchiver {
             startNanos,
             receipt));
     boolean full =
-        Math.max(messages.size(), runs.size()) >= config.maxStepMessages()
-            || bytes >= config.maxStepBytes();
+        runs.stream().mapToLong(run -> Math.max(1, run.messages())).sum()
+                >= config.maxStepMessages()
+            || runs.stream().mapToLong(BacklogRange::bytes).sum() >= config.maxStepBytes();
     return full ? Result.MORE : Result.CAUGHT_UP;
   }
 

@@ -2,10 +2,12 @@ package org.raftbroker.raft.command;
 
 import com.google.protobuf.ByteString;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
@@ -37,6 +39,11 @@ public sealed interface Command {
     return FeatureLevel.FIRST;
   }
 
+  /** Returns whether a shard with these subjects may apply it; otherwise it was sent too late. */
+  default boolean isWithin(HashRange range) {
+    return true;
+  }
+
   /** Gives each message the next id of its subject. */
   record AppendBatch(List<NewMessage> messages) implements Command {
     public AppendBatch {
@@ -56,6 +63,12 @@ public sealed interface Command {
     public int messageCount() {
       return messages.size();
     }
+
+    @Override
+    public boolean isWithin(HashRange range) {
+      return range.modulus() == 1
+          || messages.stream().allMatch(one -> range.contains(one.subject()));
+    }
   }
 
   /** Applies commands one after another, and returns the number of each. */
@@ -67,6 +80,11 @@ public sealed interface Command {
     @Override
     public int weight() {
       return OVERHEAD_BYTES + commands.stream().mapToInt(Command::weight).sum();
+    }
+
+    @Override
+    public boolean isWithin(HashRange range) {
+      return commands.stream().allMatch(command -> command.isWithin(range));
     }
   }
 
@@ -87,6 +105,42 @@ public sealed interface Command {
   /** Raises the shard's feature level for all later entries. Returns the level; it never falls. */
   record RaiseLevel(int level) implements SingleCommand {}
 
+  /**
+   * Splits the shard after this entry, unless that has happened before. Each of the voters makes
+   * its replica of the new shard from its own store.
+   *
+   * @param range the shard's subjects before the split
+   * @param voters Raft addresses by member id
+   */
+  record SplitShard(HashRange range, Map<String, String> voters) implements Command {
+    public SplitShard {
+      voters = Map.copyOf(voters);
+    }
+
+    /** Returns whether it splits a store with these subjects. */
+    public boolean splits(HashRange stored) {
+      return range.modulus() >= stored.modulus();
+    }
+
+    @Override
+    public int weight() {
+      return OVERHEAD_BYTES + 8 * OVERHEAD_BYTES * voters.size();
+    }
+
+    @Override
+    public int minLevel() {
+      return FeatureLevel.SPLITS;
+    }
+  }
+
+  /** Confirms that the new shard of the last split runs, and deletes some foreign subjects. */
+  record PruneSubjects() implements Command {
+    @Override
+    public int minLevel() {
+      return FeatureLevel.SPLITS;
+    }
+  }
+
   /** A command that changes one subject and returns one of its ids. */
   sealed interface SubjectCommand extends SingleCommand {
     Subject subject();
@@ -94,6 +148,11 @@ public sealed interface Command {
     @Override
     default int weight() {
       return NewMessage.UTF8_BYTES_PER_CHAR * subject().name().length() + 2 * OVERHEAD_BYTES;
+    }
+
+    @Override
+    default boolean isWithin(HashRange range) {
+      return range.contains(subject());
     }
   }
 

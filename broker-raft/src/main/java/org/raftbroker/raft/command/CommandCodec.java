@@ -9,11 +9,13 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.SettingsChange;
@@ -27,6 +29,7 @@ import org.raftbroker.proto.log.LogIdRange;
 import org.raftbroker.proto.log.LogMessage;
 import org.raftbroker.proto.log.LogOutcome;
 import org.raftbroker.proto.log.LogOutcomes;
+import org.raftbroker.proto.log.LogPruneSubjects;
 import org.raftbroker.proto.log.LogReplaceGroup;
 import org.raftbroker.proto.log.LogSettings;
 import org.raftbroker.proto.log.LogSkipIds;
@@ -45,6 +48,7 @@ import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
+import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.RegisterWorker;
@@ -54,6 +58,7 @@ import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.SkipIds;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
@@ -156,6 +161,14 @@ public final class CommandCodec {
       proto.getExpireBuilder().setMaxRows(expire.maxRows());
     } else if (command instanceof SkipIds) {
       proto.setSkipIds(LogSkipIds.getDefaultInstance());
+    } else if (command instanceof SplitShard split) {
+      proto
+          .getSplitShardBuilder()
+          .setShard(split.range().number())
+          .setModulus(split.range().modulus())
+          .putAllVoters(new TreeMap<>(split.voters()));
+    } else if (command instanceof PruneSubjects) {
+      proto.setPruneSubjects(LogPruneSubjects.getDefaultInstance());
     } else if (command instanceof AdoptSubjects adopt) {
       proto.setAdoptSubjects(toProto(adopt));
     } else if (command instanceof OpenArchive open) {
@@ -230,6 +243,15 @@ public final class CommandCodec {
       case SKIP_IDS -> {
         var unused = known(proto.getSkipIds());
         yield new SkipIds();
+      }
+      case SPLIT_SHARD -> {
+        var split = known(proto.getSplitShard());
+        yield new SplitShard(
+            new HashRange(split.getShard(), split.getModulus()), split.getVotersMap());
+      }
+      case PRUNE_SUBJECTS -> {
+        var unused = known(proto.getPruneSubjects());
+        yield new PruneSubjects();
       }
       case ADOPT_SUBJECTS -> adoptSubjects(known(proto.getAdoptSubjects()), subjects);
       case OPEN_ARCHIVE -> new OpenArchive(known(proto.getOpenArchive()).getIncarnation());
@@ -513,7 +535,8 @@ public final class CommandCodec {
   private static LogOutcome toProto(Outcome outcome) {
     LogOutcome.Builder proto = LogOutcome.newBuilder();
     if (!outcome.isApplied()) {
-      return proto.setKind(LogOutcome.Kind.OUT_OF_ORDER).build();
+      boolean isMoved = outcome.equals(Outcome.MOVED);
+      return proto.setKind(isMoved ? LogOutcome.Kind.MOVED : LogOutcome.Kind.OUT_OF_ORDER).build();
     }
     long previous = 0;
     for (int i = 0; i < outcome.size(); i++) {
@@ -527,6 +550,7 @@ public final class CommandCodec {
     return switch (known(proto).getKind()) {
       case APPLIED -> applied(proto);
       case OUT_OF_ORDER -> Outcome.OUT_OF_ORDER;
+      case MOVED -> Outcome.MOVED;
       case UNRECOGNIZED -> throw ofNewerVersion();
     };
   }

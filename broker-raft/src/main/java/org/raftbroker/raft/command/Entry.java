@@ -1,6 +1,8 @@
 package org.raftbroker.raft.command;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.HashRange;
 
 /**
  * Submissions at their position in the log.
@@ -12,5 +14,15 @@ import java.util.List;
 public record Entry(long term, long logIndex, long leaderTimeMillis, List<Submission> submissions) {
   public Entry {
     submissions = List.copyOf(submissions);
+  }
+
+  /** Returns the command with which it splits a store that has these subjects; null if none. */
+  public Command.@Nullable SplitShard split(HashRange stored) {
+    for (Submission submission : submissions) {
+      if (submission.command() instanceof Command.SplitShard split && split.splits(stored)) {
+        return split;
+      }
+    }
+    return null;
   }
 }

@@ -3,6 +3,8 @@ package org.raftbroker.raft.placement;
 import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.placement.ClusterMember.State;
 
@@ -56,6 +58,37 @@ public final class ClusterChange {
               + " pause it first");
     }
     return moved;
+  }
+
+  /**
+   * Requests the splits that double the shards; the map stays the same if that was done before.
+   *
+   * @param first how many shards the cluster began with
+   * @param shards how many there should be afterwards
+   */
+  public static ClusterMap split(ClusterMap map, int first, int shards) {
+    int count = map.placements().size();
+    if (shards == Math.max(count, map.targetShards())) {
+      return map;
+    }
+    BrokerException tooEarly = map.levels().refusal(FeatureLevel.SPLITS);
+    if (tooEarly != null) {
+      throw tooEarly;
+    }
+    int doubled = new Layout(first, count).doubled();
+    if (shards != doubled) {
+      throw new BrokerException(
+          Reason.SPLIT_REFUSED,
+          "%s shards cannot become %s; a split doubles them, so the next number is %s"
+              .formatted(count, shards, doubled));
+    }
+    if (shards > Layout.MAX_SHARDS) {
+      throw new BrokerException(
+          Reason.SPLIT_REFUSED,
+          "%s shards cannot be doubled, because the limit is %s; use larger nodes, or another cluster"
+              .formatted(count, Layout.MAX_SHARDS));
+    }
+    return map.withTargetShards(shards);
   }
 
   private static ClusterMap withoutUse(ClusterMap map, String id, State state, String what) {

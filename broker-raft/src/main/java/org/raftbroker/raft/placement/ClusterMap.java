@@ -7,7 +7,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Layout;
 
 /**
  * The cluster's members, and which of them should have which replicas. The map says what is wanted;
@@ -21,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  *     here
  * @param id the cluster's id; empty until the first node has registered
  * @param backupMillis the latest time that a backup can restore; 0 if none was made
+ * @param targetShards shards are split until there are so many; 0 if none ever was
  */
 public record ClusterMap(
     int replicas,
@@ -31,6 +34,7 @@ public record ClusterMap(
     String id,
     Levels levels,
     long backupMillis,
+    int targetShards,
     UnknownFields unknown) {
 
   public ClusterMap {
@@ -51,12 +55,20 @@ public record ClusterMap(
         "",
         Levels.ofNewCluster(),
         0,
+        0,
         UnknownFields.NONE);
   }
 
   /** Returns the members that should have a replica of a shard; the first should lead. */
   public List<String> placement(int shard) {
     return placements.get(shard);
+  }
+
+  /** Returns the same, or that of its parent for a shard that is newer than this map. */
+  public List<String> likelyPlacement(int shard, Layout layout) {
+    return shard < placements.size()
+        ? placement(shard)
+        : likelyPlacement(layout.parentOf(shard).number(), layout);
   }
 
   public @Nullable ClusterMember member(String memberId) {
@@ -101,13 +113,31 @@ public record ClusterMap(
   private ClusterMap withMembers(SortedMap<String, ClusterMember> changed) {
     ClusterMap map =
         new ClusterMap(
-            replicas, paused, changed, placements, accessPolicy, id, levels, backupMillis, unknown);
+            replicas,
+            paused,
+            changed,
+            placements,
+            accessPolicy,
+            id,
+            levels,
+            backupMillis,
+            targetShards,
+            unknown);
     return map.commonLevel() == commonLevel() ? map : map.withLevels(levels.withTimer(0, 0));
   }
 
   public ClusterMap withPaused(boolean now) {
     return new ClusterMap(
-        replicas, now, members, placements, accessPolicy, id, levels, backupMillis, unknown);
+        replicas,
+        now,
+        members,
+        placements,
+        accessPolicy,
+        id,
+        levels,
+        backupMillis,
+        targetShards,
+        unknown);
   }
 
   public ClusterMap withPlacement(int shard, List<String> placement) {
@@ -118,12 +148,54 @@ public record ClusterMap(
 
   public ClusterMap withPlacements(List<List<String>> all) {
     return new ClusterMap(
-        replicas, paused, members, all, accessPolicy, id, levels, backupMillis, unknown);
+        replicas,
+        paused,
+        members,
+        all,
+        accessPolicy,
+        id,
+        levels,
+        backupMillis,
+        targetShards,
+        unknown);
+  }
+
+  /** Returns the map with every shard of a layout. Those that it lacks are where they were made. */
+  public ClusterMap withShards(Layout layout) {
+    return layout.count() <= placements.size()
+        ? this
+        : withPlacements(
+            IntStream.range(0, layout.count())
+                .mapToObj(shard -> likelyPlacement(shard, layout))
+                .toList());
+  }
+
+  ClusterMap withTargetShards(int target) {
+    return new ClusterMap(
+        replicas,
+        paused,
+        members,
+        placements,
+        accessPolicy,
+        id,
+        levels,
+        backupMillis,
+        target,
+        unknown);
   }
 
   public ClusterMap withAccessPolicy(ByteString changed) {
     return new ClusterMap(
-        replicas, paused, members, placements, changed, id, levels, backupMillis, unknown);
+        replicas,
+        paused,
+        members,
+        placements,
+        changed,
+        id,
+        levels,
+        backupMillis,
+        targetShards,
+        unknown);
   }
 
   public ClusterMap withId(String clusterId) {
@@ -136,16 +208,35 @@ public record ClusterMap(
         clusterId,
         levels,
         backupMillis,
+        targetShards,
         unknown);
   }
 
   public ClusterMap withLevels(Levels changed) {
     return new ClusterMap(
-        replicas, paused, members, placements, accessPolicy, id, changed, backupMillis, unknown);
+        replicas,
+        paused,
+        members,
+        placements,
+        accessPolicy,
+        id,
+        changed,
+        backupMillis,
+        targetShards,
+        unknown);
   }
 
   public ClusterMap withBackupMillis(long millis) {
     return new ClusterMap(
-        replicas, paused, members, placements, accessPolicy, id, levels, millis, unknown);
+        replicas,
+        paused,
+        members,
+        placements,
+        accessPolicy,
+        id,
+        levels,
+        millis,
+        targetShards,
+        unknown);
   }
 }

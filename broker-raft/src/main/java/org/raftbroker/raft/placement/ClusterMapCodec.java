@@ -33,6 +33,7 @@ public final class ClusterMapCodec {
             .setAccessPolicy(map.accessPolicy())
             .setClusterId(map.id())
             .setBackupMillis(map.backupMillis())
+            .setTargetShards(map.targetShards())
             .setLevel(map.levels().level())
             .setTargetLevel(map.levels().target())
             .setSupportedSinceMillis(map.levels().supportedSinceMillis())
@@ -93,6 +94,7 @@ public final class ClusterMapCodec {
             proto.getSupportedSinceMillis(),
             proto.getFinalizeAtMillis()),
         proto.getBackupMillis(),
+        proto.getTargetShards(),
         UnknownFields.of(proto));
   }
 

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,10 +21,14 @@ import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServer;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.BackupSource;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.Scheduler;
@@ -49,7 +54,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
 
   private final DataDirectory data;
   private final List<RatisReplica> replicas;
-  private final List<ReplicatedShard> shards;
+  private final ReplicatedShards shards;
   private final LongSupplier clockMillis;
   private final Scheduler fileThread;
   private final Scheduler logThread;
@@ -66,7 +71,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
   BackupReader(
       DataDirectory data,
       List<RatisReplica> replicas,
-      List<ReplicatedShard> shards,
+      ReplicatedShards shards,
       LongSupplier clockMillis,
       Scheduler scheduler) {
     this.data = data;
@@ -83,19 +88,33 @@ final class BackupReader implements BackupSource, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<Checkpoint> checkpoint(int shard) {
-    return caughtUp(shard).thenCompose(replica -> on(fileThread, () -> take(replica)));
+  public CompletableFuture<Checkpoint> checkpoint(int shard, int count) {
+    return caughtUp(shard).thenCompose(replica -> on(fileThread, () -> take(replica, count)));
+  }
+
+  /** Returns the subjects that a backup of so many shards expects of a replica. */
+  private HashRange expected(RatisReplica replica, int count) {
+    Layout layout = shards.layout();
+    if (count == 0 && layout.count() > layout.first()) {
+      throw new BrokerException(
+          Reason.BACKUP_REFUSED,
+          "this cluster has split its shards; back it up with brokerctl 1.1 or later");
+    }
+    return Layout.of(layout.first())
+        .atLeast(Math.max(count, replica.number + 1))
+        .range(replica.number);
   }
 
   private CompletableFuture<RatisReplica> caughtUp(int shard) {
-    RatisReplica replica = Shards.get(replicas, shard);
+    ReplicatedShard known = Shards.get(shards.all(), shard);
+    RatisReplica replica = replicas.get(shard);
     if (!replica.isIntact()) {
       throw unavailable("this node has no complete replica of shard " + shard);
     }
-    return shards.get(shard).local().readBarrier().thenApply(done -> replica);
+    return known.local().readBarrier().thenApply(done -> replica);
   }
 
-  private Checkpoint take(RatisReplica replica) throws IOException {
+  private Checkpoint take(RatisReplica replica, int count) throws IOException {
     RocksShardStore store = replica.reader.store();
     if (store == null || data.disk.isLow()) {
       throw unavailable("this node's replica is stopped, or its disk is nearly full");
@@ -119,11 +138,29 @@ final class BackupReader implements BackupSource, AutoCloseable {
     leases.put(id, new Lease(replica, List.of(), System.nanoTime())); // also deleted if it fails
     replica.logReaders.need(store.appliedIndex() + 1);
     store.checkpoint(directory);
+    try {
+      requireWithin(store, expected(replica, count));
+    } catch (BrokerException e) {
+      remove(id);
+      throw e;
+    }
     long timeMillis = Math.max(store.reader().lastTimeMillis(), clockMillis.getAsLong());
     List<File> files = files(directory, replica.number);
     leases.put(id, new Lease(replica, files, System.nanoTime()));
     return new Checkpoint(
-        id, data.clusterId(), replica.stores.lastEntry(directory).index(), timeMillis, files);
+        id,
+        data.clusterId(),
+        replica.stores.lastEntry(directory).index(),
+        timeMillis,
+        files,
+        shards.layout().first());
+  }
+
+  private static void requireWithin(RocksShardStore store, HashRange expected) {
+    if (store.reader().split().range().modulus() > expected.modulus()) {
+      throw new BrokerException(
+          Reason.CONFLICT, "shard " + expected.number() + " has just been split; begin again");
+    }
   }
 
   /**
@@ -203,14 +240,16 @@ final class BackupReader implements BackupSource, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<LogPage> log(String clusterId, int shard, long afterIndex) {
+  public CompletableFuture<LogPage> log(String clusterId, int shard, int count, long afterIndex) {
     long askedMillis = clockMillis.getAsLong();
     return caughtUp(shard)
         .thenCompose(
-            replica -> on(logThread, () -> page(clusterId, replica, afterIndex, askedMillis)));
+            replica ->
+                on(logThread, () -> page(clusterId, replica, count, afterIndex, askedMillis)));
   }
 
-  private LogPage page(String clusterId, RatisReplica replica, long afterIndex, long askedMillis)
+  private LogPage page(
+      String clusterId, RatisReplica replica, int count, long afterIndex, long askedMillis)
       throws IOException {
     RaftServer.Division division = replica.group.running();
     if (division == null) {
@@ -220,6 +259,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     if (!clusterId.equals(data.clusterId()) || afterIndex > endIndex) {
       throw dropped("the checkpoint belongs to another cluster");
     }
+    HashRange range = expected(replica, count);
+    boolean mayBeSplit = replica.reader.split().range().modulus() > range.modulus();
     List<EncodedEntry> entries = new ArrayList<>();
     long index = afterIndex;
     for (long bytes = 0;
@@ -231,10 +272,18 @@ final class BackupReader implements BackupSource, AutoCloseable {
       if (entry.hasStateMachineLogEntry()) {
         entries.add(encoded(entry));
         bytes += entry.getSerializedSize();
+        if (mayBeSplit && splits(entries.get(entries.size() - 1), range)) {
+          return new LogPage(entries, index, 0, range.child().number());
+        }
       }
     }
     replica.logReaders.need(index + 1);
-    return new LogPage(entries, index, index == endIndex ? askedMillis : 0);
+    return new LogPage(entries, index, index == endIndex ? askedMillis : 0, 0);
+  }
+
+  private static boolean splits(EncodedEntry entry, HashRange range) {
+    ByteBuffer content = entry.content().asReadOnlyByteBuffer();
+    return CommandCodec.decodeEntry(entry.term(), entry.index(), content).split(range) != null;
   }
 
   static EncodedEntry encoded(LogEntryProto entry) {

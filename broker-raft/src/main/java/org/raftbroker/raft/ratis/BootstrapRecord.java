@@ -14,6 +14,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.stream.Collectors;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Layout;
 
 /**
  * Records on a disk how the disk became part of its cluster: as one of the cluster's first disks,
@@ -21,8 +22,8 @@ import org.raftbroker.message.FeatureLevel;
  * until all first members agree that the cluster is new: a voter that has forgotten what it
  * acknowledged could make the others lose it.
  *
- * <p>It also has the cluster's id and feature level, so that a node knows both before it opens a
- * store or a connection. Any thread.
+ * <p>It also has the cluster's id, feature level and shards, so that a node knows them before it
+ * opens a store or a connection. Any thread.
  */
 final class BootstrapRecord {
   private static final String STATE = "state";
@@ -31,6 +32,7 @@ final class BootstrapRecord {
   private static final String RESTORE_POINT = "restorePoint";
   private static final String FIRST_DISK = "disk.";
   private static final String SHARD = "shard.";
+  private static final String ADDRESS = "address.";
   private static final String PENDING = "pending";
 
   private enum State {
@@ -46,6 +48,8 @@ final class BootstrapRecord {
   private int level = FeatureLevel.FIRST; // guarded by this
   private volatile SortedMap<String, String> firstDisks = new TreeMap<>();
   private final SortedMap<Integer, List<String>> firstVoters = new TreeMap<>();
+  // Of the first voters of splits, which neither the configuration nor a log may name.
+  private final SortedMap<String, String> raftAddressById = new TreeMap<>();
   // Other threads read it while shards are being bootstrapped.
   private final Set<Integer> pending = new ConcurrentSkipListSet<>();
 
@@ -83,6 +87,8 @@ final class BootstrapRecord {
         disks.put(key.substring(FIRST_DISK.length()), value);
       } else if (key.startsWith(SHARD)) {
         firstVoters.put(Integer.valueOf(key.substring(SHARD.length())), list(value));
+      } else if (key.startsWith(ADDRESS)) {
+        raftAddressById.put(key.substring(ADDRESS.length()), value);
       } else if (key.equals(PENDING)) {
         list(value).forEach(shard -> pending.add(Integer.valueOf(shard)));
       }
@@ -109,8 +115,49 @@ final class BootstrapRecord {
   }
 
   /** Returns the first voters of a shard that began on this disk; empty if it did not. */
-  List<String> firstVoters(int shard) {
+  synchronized List<String> firstVoters(int shard) {
     return firstVoters.getOrDefault(shard, List.of());
+  }
+
+  synchronized SortedMap<String, String> raftAddressById() {
+    return new TreeMap<>(raftAddressById);
+  }
+
+  /** Returns a layout with every shard that this disk has ever had. */
+  synchronized Layout layout(int firstShards) {
+    return Layout.of(firstShards).atLeast(firstVoters.isEmpty() ? 0 : firstVoters.lastKey() + 1);
+  }
+
+  /** Returns whether a replica of a shard that a split made has been on this disk, or can come. */
+  synchronized boolean hasHad(int child) {
+    return firstVoters.containsKey(child);
+  }
+
+  /**
+   * Records how the first replica of a shard that a split made comes to this disk, and returns
+   * true; false if that was decided before. A disk makes it from the parent only once, and never
+   * after it had one, because the new replica would have forgotten its votes and entries.
+   *
+   * @param voters the first voters, with their Raft addresses, if the replica is staged; empty if
+   *     it must arrive from other nodes
+   */
+  synchronized boolean claim(int child, Map<String, String> voters) throws IOException {
+    if (hasHad(child)) {
+      return false;
+    }
+    firstVoters.put(child, List.copyOf(voters.keySet()));
+    raftAddressById.putAll(voters);
+    if (!voters.isEmpty()) {
+      pending.add(child);
+    }
+    try {
+      write(state, clusterId, Math.max(level, FeatureLevel.SPLITS));
+    } catch (IOException e) {
+      firstVoters.remove(child);
+      pending.remove(child);
+      throw e;
+    }
+    return true;
   }
 
   /** Returns the shards that should be bootstrapped here and may not have been. */
@@ -179,6 +226,7 @@ final class BootstrapRecord {
     properties.setProperty(RESTORE_POINT, restorePoint);
     properties.setProperty(LEVEL, Integer.toString(nextLevel));
     firstDisks.forEach((id, disk) -> properties.setProperty(FIRST_DISK + id, disk));
+    raftAddressById.forEach((id, address) -> properties.setProperty(ADDRESS + id, address));
     firstVoters.forEach(
         (shard, voters) -> properties.setProperty(SHARD + shard, String.join(",", voters)));
     properties.setProperty(

@@ -15,7 +15,8 @@ import org.raftbroker.raft.health.DiskConfig;
 
 /**
  * All files that a node keeps on disk. One process uses the directory at a time. It belongs to one
- * node of one cluster, and to a number of shards, for ever, because its files depend on all three.
+ * node of one cluster, and to its first number of shards, for ever, because its files depend on all
+ * three.
  *
  * <pre>
  * node.properties   the owner of the data, and the name of this disk
@@ -26,7 +27,7 @@ import org.raftbroker.raft.health.DiskConfig;
  * term/N            the highest term in which shard N's replica voted
  * quarantine/N      that shard N is damaged or new here, and how far its arrival has come
  * checkpoints/ID    what a backup is copying
- * staging/N         shard N while it is being restored
+ * staging/N         shard N while it is being restored, or split from its parent
  * probe, ballast    see {@link Disk}
  * librocksdbjni…    RocksDB's native library, unpacked at each start
  * </pre>

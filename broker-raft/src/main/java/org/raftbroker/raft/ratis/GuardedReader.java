@@ -25,6 +25,7 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.AgingSubject;
 import org.raftbroker.storage.ShardReader.Failure;
 import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
@@ -33,7 +34,8 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 /**
  * Reads a replica's current store; installing a snapshot replaces the store. A read that the
  * replacement interrupts is repeated on the new store. A read that finds damage takes the replica
- * out of service, because the next read could miss the damage and return too little.
+ * out of service, because the next read could miss the damage and return too little. A read of a
+ * subject that a split has moved fails, because the store's copy is outdated or gone.
  */
 final class GuardedReader implements ShardReader {
   private final int shard;
@@ -58,37 +60,42 @@ final class GuardedReader implements ShardReader {
 
   @Override
   public @Nullable StoredMessage message(Subject subject, long id) {
-    return read(reader -> reader.message(subject, id));
+    return read(subject, reader -> reader.message(subject, id));
   }
 
   @Override
   public @Nullable StoredMessage messageInMemory(Subject subject, long id) {
-    return read(reader -> reader.messageInMemory(subject, id));
+    return read(subject, reader -> reader.messageInMemory(subject, id));
   }
 
   @Override
   public long firstId(Subject subject) {
-    return read(reader -> reader.firstId(subject));
+    return read(subject, reader -> reader.firstId(subject));
   }
 
   @Override
   public @Nullable SubjectState subject(Subject subject) {
-    return read(reader -> reader.subject(subject));
+    return read(subject, reader -> reader.subject(subject));
   }
 
   @Override
   public Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
-    return read(reader -> reader.reservedRange(subject, id));
+    return read(subject, reader -> reader.reservedRange(subject, id));
   }
 
   @Override
   public long firstIdAtOrAfter(Subject subject, long timeMillis) {
-    return read(reader -> reader.firstIdAtOrAfter(subject, timeMillis));
+    return read(subject, reader -> reader.firstIdAtOrAfter(subject, timeMillis));
   }
 
   @Override
   public ArchiveState archive() {
     return read(ShardReader::archive);
+  }
+
+  @Override
+  public SplitState split() {
+    return read(ShardReader::split);
   }
 
   @Override
@@ -108,12 +115,12 @@ final class GuardedReader implements ShardReader {
 
   @Override
   public OptionalInt maxBodyBytesInMemory(Subject subject) {
-    return read(reader -> reader.maxBodyBytesInMemory(subject));
+    return read(subject, reader -> reader.maxBodyBytesInMemory(subject));
   }
 
   @Override
   public SubjectSettings settings(Subject subject) {
-    return read(reader -> reader.settings(subject));
+    return read(subject, reader -> reader.settings(subject));
   }
 
   @Override
@@ -138,7 +145,7 @@ final class GuardedReader implements ShardReader {
 
   @Override
   public List<StoredMessage> stored(Subject subject, long fromId, int maxBytes) {
-    return read(reader -> reader.stored(subject, fromId, maxBytes));
+    return read(subject, reader -> reader.stored(subject, fromId, maxBytes));
   }
 
   @Override
@@ -158,7 +165,7 @@ final class GuardedReader implements ShardReader {
 
   @Override
   public List<Group> groupsOf(Subject subject) {
-    return read(reader -> reader.groupsOf(subject));
+    return read(subject, reader -> reader.groupsOf(subject));
   }
 
   @Override
@@ -168,7 +175,7 @@ final class GuardedReader implements ShardReader {
 
   @Override
   public @Nullable Pending pending(Group group, Subject subject) {
-    return read(reader -> reader.pending(group, subject));
+    return read(subject, reader -> reader.pending(group, subject));
   }
 
   @Override
@@ -183,7 +190,7 @@ final class GuardedReader implements ShardReader {
 
   @Override
   public @Nullable StoredMessage resent(Group group, Subject subject, long fromId, long toId) {
-    return read(reader -> reader.resent(group, subject, fromId, toId));
+    return read(subject, reader -> reader.resent(group, subject, fromId, toId));
   }
 
   @Override
@@ -193,17 +200,17 @@ final class GuardedReader implements ShardReader {
 
   @Override
   public Cursor cursor(Group group, Subject subject) {
-    return read(reader -> reader.cursor(group, subject));
+    return read(subject, reader -> reader.cursor(group, subject));
   }
 
   @Override
   public String lastFailure(Group group, Subject subject, long id) {
-    return read(reader -> reader.lastFailure(group, subject, id));
+    return read(subject, reader -> reader.lastFailure(group, subject, id));
   }
 
   @Override
   public @Nullable LogDeadLetter deadLetter(Group group, Subject subject, long id) {
-    return read(reader -> reader.deadLetter(group, subject, id));
+    return read(subject, reader -> reader.deadLetter(group, subject, id));
   }
 
   @Override
@@ -227,13 +234,29 @@ final class GuardedReader implements ShardReader {
     Extent extent =
         readIfServed(
             current ->
-                new Extent(current.diskBytes(), current.subjects(), current.reader().archive()));
+                new Extent(
+                    current.diskBytes(),
+                    current.subjects(),
+                    current.reader().archive(),
+                    current.reader().split().isPruning()));
     return extent == null ? Extent.NOTHING : extent;
   }
 
   /** The size of the current store. */
-  record Extent(long diskBytes, long subjects, ArchiveState archive) {
-    static final Extent NOTHING = new Extent(0, 0, ArchiveState.NONE);
+  record Extent(long diskBytes, long subjects, ArchiveState archive, boolean isPruning) {
+    static final Extent NOTHING = new Extent(0, 0, ArchiveState.NONE, false);
+  }
+
+  private <T extends @Nullable Object> T read(Subject subject, Function<ShardReader, T> action) {
+    return read(
+        reader -> {
+          T answer = action.apply(reader);
+          // Afterwards, because the split may be applied during the read.
+          if (!reader.split().range().contains(subject)) {
+            throw new StoreException("a split has moved \"" + subject + "\" out of shard " + shard);
+          }
+          return answer;
+        });
   }
 
   private <T extends @Nullable Object> T read(Function<ShardReader, T> action) {

@@ -2,6 +2,7 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +35,7 @@ final class LogCompaction {
   private static final long PINNED_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final RatisReplica replica;
-  private final RaftConfig config;
+  private final Supplier<RaftConfig> config;
   private final Disk disk;
 
   // Only touched by limitLog.
@@ -45,7 +46,7 @@ final class LogCompaction {
 
   private volatile boolean holdsGarbage;
 
-  LogCompaction(RatisReplica replica, RaftConfig config, Disk disk) {
+  LogCompaction(RatisReplica replica, Supplier<RaftConfig> config, Disk disk) {
     this.replica = replica;
     this.config = config;
     this.disk = disk;
@@ -103,8 +104,8 @@ final class LogCompaction {
       }
     }
     return holdsGarbage
-        || machine.bytesSinceSnapshot.get() >= config.snapshotEveryBytes()
-        || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
+        || machine.bytesSinceSnapshot.get() >= config.get().snapshotEveryBytes()
+        || machine.entriesSinceSnapshot.get() >= config.get().snapshotEveryEntries();
   }
 
   /**
@@ -114,7 +115,7 @@ final class LogCompaction {
    * space, or the disk has reached its reserve.
    */
   private boolean isWaitingForFollower(ShardStateMachine machine) {
-    return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.keepEntries())
+    return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.get().keepEntries())
         && machine.bytesSinceSnapshot.get() < disk.freeBytes() / 4
         && !disk.isLow();
   }
@@ -156,13 +157,13 @@ final class LogCompaction {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
     long byBytes =
         replica.logFiles.firstWithin(
-            snapshotIndex, Math.min(config.snapshotEveryBytes() / 4, storeBytes));
+            snapshotIndex, Math.min(config.get().snapshotEveryBytes() / 4, storeBytes));
     long applied = replica.appliedIndex();
     long needed = disk.isLow() ? applied : applied - followerLag();
-    long forFollowers = Math.max(applied - config.keepEntries(), Math.min(byBytes, needed));
+    long forFollowers = Math.max(applied - config.get().keepEntries(), Math.min(byBytes, needed));
     long forBackups =
         Math.max(
-            replica.logFiles.firstWithin(snapshotIndex, config.snapshotEveryBytes() / 4),
+            replica.logFiles.firstWithin(snapshotIndex, config.get().snapshotEveryBytes() / 4),
             replica.logReaders.firstNeeded());
     return disk.isLow() ? forFollowers : Math.min(forFollowers, forBackups);
   }

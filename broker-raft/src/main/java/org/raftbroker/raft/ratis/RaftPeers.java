@@ -32,6 +32,16 @@ final class RaftPeers {
     members.forEach(member -> peerById.putIfAbsent(member.getId().toString(), member));
   }
 
+  /** Does the same for addresses by member id. */
+  void learnUnknown(Map<String, String> addressById) {
+    addressById.forEach(
+        (id, address) -> {
+          if (!peerById.containsKey(id)) {
+            learn(id, address);
+          }
+        });
+  }
+
   @Nullable RaftPeer get(RaftPeerId id) {
     return peerById.get(id.toString());
   }

@@ -72,13 +72,10 @@ final class RaftSettings {
     Log.setUnsafeFlushEnabled(properties, false);
     Log.setAsyncFlushEnabled(properties, false);
     Log.setCorruptionPolicy(properties, Log.CorruptionPolicy.EXCEPTION);
-    int segmentBytes = segmentBytes(config, shards);
-    Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segmentBytes));
+    divideMemory(properties, config, shards);
     Log.setPreallocatedSize(properties, SizeInBytes.valueOf(PREALLOCATED_BYTES));
     // Followers are sent entries from this cache; older entries are read from the file.
     Log.setSegmentCacheNumMax(properties, CLOSED_SEGMENTS_IN_MEMORY);
-    Log.setSegmentCacheSizeMax(
-        properties, SizeInBytes.valueOf((long) CLOSED_SEGMENTS_IN_MEMORY * segmentBytes));
     int bufferBytes = MAX_ENTRY_BYTES + FRAME_BYTES;
     Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(bufferBytes));
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf(bufferBytes + FRAME_BYTES));
@@ -132,12 +129,18 @@ final class RaftSettings {
     return (int) Math.min(config.snapshotEveryEntries(), share);
   }
 
-  /** Returns the size of a log file at which all that are in memory fit into the budget. */
-  private static int segmentBytes(RaftConfig config, int shards) {
+  /**
+   * Sets the size of a log file at which all that are in memory fit into the budget, for the
+   * replicas that start from now on.
+   */
+  static void divideMemory(RaftProperties properties, RaftConfig config, int shards) {
     long share =
         config.logMemoryBytes()
             / ((1L + CLOSED_SEGMENTS_IN_MEMORY) * HEAP_BYTES_PER_FILE_BYTE * shards);
-    return (int) Math.min(config.segmentBytes(), Math.max(share, MIN_SEGMENT_BYTES));
+    long segmentBytes = Math.min(config.segmentBytes(), Math.max(share, MIN_SEGMENT_BYTES));
+    Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segmentBytes));
+    Log.setSegmentCacheSizeMax(
+        properties, SizeInBytes.valueOf(CLOSED_SEGMENTS_IN_MEMORY * segmentBytes));
   }
 
   /** Throws if a setting could lose an acknowledged message or return stale data. */

@@ -5,14 +5,14 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -20,6 +20,7 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -29,6 +30,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Layout;
 import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.ApplyListener;
@@ -39,6 +41,7 @@ import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.health.DiskBudget;
@@ -68,13 +71,15 @@ public final class RatisNode implements AutoCloseable {
   private final Scheduler timer;
   private final Scheduler diskReads;
   private final ExecutorService answers = Executors.newFixedThreadPool(2, daemon("raft-answers"));
-  private final List<RatisReplica> replicas = new ArrayList<>();
-  private final Map<RaftGroupId, RatisReplica> replicaByGroup = new HashMap<>();
-  private final List<ReplicatedShard> shards = new ArrayList<>();
+  private final List<RatisReplica> replicas = new CopyOnWriteArrayList<>();
+  private final Map<RaftGroupId, RatisReplica> replicaByGroup = new ConcurrentHashMap<>();
+  private final ReplicatedShards shards;
+  private final Splits splits;
   private final ShardMaintenance maintenance;
   private final RocksStores stores;
   private final BackupReader backups;
   final Scrub scrub;
+  private volatile ApplyListener listener = new ApplyListener() {};
   private volatile boolean closing;
 
   /**
@@ -82,6 +87,7 @@ public final class RatisNode implements AutoCloseable {
    *
    * @param raftAddressById Raft addresses of the first members and of this node, as {@code
    *     host:port}
+   * @param shards how many the cluster began with
    */
   public record Settings(
       String cluster,
@@ -117,15 +123,17 @@ public final class RatisNode implements AutoCloseable {
     this.diskReads = scheduler.fork("disk-reads", 2);
     this.bootstrap = data.bootstrap();
     this.peers = new RaftPeers(settings.raftAddressById);
+    peers.learnUnknown(bootstrap.raftAddressById());
+    Layout layout = bootstrap.layout(settings.shards);
     PeerCalls calls = new PeerCalls(peers, settings.credentials);
-    RaftProperties properties = RaftSettings.of(settings.raft, settings.shards, data.raft());
+    RaftProperties properties = RaftSettings.of(settings.raft, layout.count(), data.raft());
     this.server = newServer(settings, calls, properties);
     DiskBudget budget = data.disk.budget();
     long electionMillis = settings.raft.electionTimeout().toMillis();
     ReplicatedShard.Shared shared =
         new ReplicatedShard.Shared(
             settings.selfId,
-            settings.groupCommit.within(budget.pendingBytes(settings.shards)),
+            settings.groupCommit,
             otherNodes,
             observer,
             timer,
@@ -134,34 +142,42 @@ public final class RatisNode implements AutoCloseable {
             5 * electionMillis,
             archive,
             directory);
-    for (int number = 0; number < settings.shards; number++) {
-      RaftGroupHandle group = new RaftGroupHandle(settings.cluster, number, server);
-      int shard = number;
-      Voters voters = new Voters(group.id, calls, () -> likelyReplicas(shard));
-      RatisReplica replica =
-          new RatisReplica(
-              group,
-              voters,
-              data,
-              bootstrap,
-              peers,
-              stores,
-              stampMillis,
-              answers,
-              self -> new ReplicaHealth(settings.selfId, self, data.disk, shared.stallMillis()));
-      replicas.add(replica);
-      replicaByGroup.put(group.id, replica);
-      shards.add(new ReplicatedShard(number, replica.log, replica.reader, replica, shared));
-    }
-    RaftConfig snapshots =
-        settings.raft.within(
-            budget.logBytes(settings.shards),
-            RaftSettings.snapshotEveryEntries(settings.raft, settings.shards));
+    this.splits = new Splits(data, shared, new OwnShards());
+    this.shards =
+        new ReplicatedShards(
+            layout,
+            number -> {
+              RaftSettings.divideMemory(
+                  properties, settings.raft, layout.atLeast(number + 1).range(number).modulus());
+              RaftGroupHandle group = new RaftGroupHandle(settings.cluster, number, server);
+              RatisReplica replica =
+                  new RatisReplica(
+                      group,
+                      new Voters(group.id, calls, () -> likelyReplicas(number)),
+                      data,
+                      bootstrap,
+                      peers,
+                      stores,
+                      stampMillis,
+                      answers,
+                      splits,
+                      self ->
+                          new ReplicaHealth(
+                              settings.selfId, self, data.disk, shared.stallMillis()));
+              replicas.add(replica);
+              replicaByGroup.put(group.id, replica);
+              return new ReplicatedShard(number, replica.log, replica.reader, replica, shared);
+            });
+    IntFunction<RaftConfig> snapshots =
+        count ->
+            settings.raft.within(
+                budget.logBytes(count), RaftSettings.snapshotEveryEntries(settings.raft, count));
     this.maintenance =
         new ShardMaintenance(shared, snapshots, data.disk, replicas, shards, this::mapToFollow);
     this.stores = stores;
     this.backups = new BackupReader(data, replicas, shards, clockMillis, scheduler);
-    this.scrub = new Scrub(settings.selfId, replicas, shards, directory, otherNodes);
+    this.scrub =
+        new Scrub(settings.selfId, replicas, shards.map(shard -> shard), directory, otherNodes);
   }
 
   /**
@@ -172,13 +188,30 @@ public final class RatisNode implements AutoCloseable {
     ClusterMap map = wanted.get();
     String id = clusterId();
     return map != null && !id.isEmpty() && id.equals(map.id()) && map.levels().isSupported()
-        ? map
+        ? map.withShards(shards.layout().atLeast(replicas.size()))
         : null;
+  }
+
+  private final class OwnShards implements Splits.Node {
+    @Override
+    public ReplicatedShards shards() {
+      return shards;
+    }
+
+    @Override
+    public RatisReplica replica(int shard) {
+      return replicas.get(shard);
+    }
+
+    @Override
+    public void start(RatisReplica replica) {
+      replica.start(listener);
+    }
   }
 
   private List<String> likelyReplicas(int shard) {
     ClusterMap map = wanted.get();
-    return map == null ? List.of() : map.placement(shard);
+    return map == null ? List.of() : map.likelyPlacement(shard, shards.layout());
   }
 
   private boolean has(RaftGroupId group, Predicate<RatisReplica> state) {
@@ -195,8 +228,8 @@ public final class RatisNode implements AutoCloseable {
   }
 
   private HealthReport health(HealthRequest request) {
-    int shard = request.getShard();
-    return replicas.get(shard).health.answer(request, shards.get(shard).reachesLeader());
+    ReplicatedShard shard = Shards.get(shards.all(), request.getShard());
+    return replicas.get(shard.number()).health.answer(request, shard.reachesLeader());
   }
 
   private RaftServer newServer(Settings settings, PeerCalls calls, RaftProperties properties)
@@ -237,11 +270,14 @@ public final class RatisNode implements AutoCloseable {
    * @throws IOException if the server cannot start, for example because its port is taken
    */
   public void start(ApplyListener listener) throws IOException {
+    this.listener = listener;
+    List<RatisReplica> onDisk = List.copyOf(replicas);
+    shards.watch(shard -> replicas.get(shard.number()).listen(listener));
     data.disk.start();
     // Before the server listens: Ratis fails a replica that receives entries while it starts.
-    replicas.forEach(replica -> replica.start(listener));
+    onDisk.forEach(replica -> replica.start(listener));
     if (!isUndecided()) {
-      clearStaging();
+      splits.clearStaging();
     }
     backups.start();
     server.start();
@@ -295,7 +331,7 @@ public final class RatisNode implements AutoCloseable {
       ApplyListener listener)
       throws IOException {
     if (restorePoint.isEmpty()) {
-      clearStaging(); // a restore may have been given up
+      splits.clearStaging(); // a restore may have been given up
     }
     SortedMap<Integer, List<String>> here = new TreeMap<>();
     for (int shard = 0; shard < placements.size(); shard++) {
@@ -304,10 +340,11 @@ public final class RatisNode implements AutoCloseable {
       }
     }
     bootstrap.bootstrap(firstDisks, here, restorePoint);
+    shards.extendTo(placements.size());
     for (int shard : here.keySet()) {
       replicas.get(shard).start(listener);
     }
-    clearStaging();
+    splits.clearStaging();
   }
 
   /** Returns the backup with which the cluster began; empty if none, or if this disk came later. */
@@ -320,15 +357,9 @@ public final class RatisNode implements AutoCloseable {
     return Files.createDirectories(data.staging().resolve(name));
   }
 
-  /** Begins to make the first replica of a shard from a checkpoint, before {@link #bootstrap}. */
-  public StagedReplica stage(int shard, Path checkpoint) throws IOException {
-    return new StagedReplica(data, stores, shard, checkpoint);
-  }
-
-  private void clearStaging() throws IOException {
-    if (bootstrap.pending().isEmpty()) {
-      SnapshotDirectory.deleteTree(data.staging());
-    }
+  /** Begins to make the first replicas from checkpoints, before {@link #bootstrap}. */
+  public StagedShards stage(Layout ofCheckpoints) {
+    return new StagedShards(data, stores, ofCheckpoints);
   }
 
   public BackupSource backups() {
@@ -338,13 +369,14 @@ public final class RatisNode implements AutoCloseable {
   /** Joins an existing cluster: this node waits for the cluster map to give it replicas. */
   public void join() throws IOException {
     bootstrap.join();
-    clearStaging();
+    splits.clearStaging();
   }
 
   /** Makes replicas move to where this map wants them. Any thread; does not block. */
   public void follow(ClusterMap map) {
     peers.learn(map);
     wanted.set(map);
+    shards.extendTo(map.placements().size());
   }
 
   /**
@@ -362,22 +394,21 @@ public final class RatisNode implements AutoCloseable {
             .collect(Collectors.toSet());
   }
 
-  public Shards shards() {
-    return new Shards(shards);
+  public ReplicatedShards shards() {
+    return shards;
   }
 
-  /** Returns the shards for components that propose changes to this node's own replicas. */
-  public List<ReplicatedShard> replicatedShards() {
-    return List.copyOf(shards);
+  /** Returns how many bytes of the disk are free beyond its reserve. */
+  public long spareDiskBytes() {
+    return Math.max(0, data.disk.freeBytes() - data.budget().reserveBytes());
   }
 
   public ForwardedSubmissions forwardedSubmissions() {
     return (shard, submissions) ->
-        shard >= 0 && shard < shards.size()
-            ? shards.get(shard).submit(submissions)
+        shard >= 0 && shard < shards.all().size()
+            ? shards.all().get(shard).submit(submissions)
             : CompletableFuture.failedFuture(
-                new IllegalArgumentException(
-                    "there is no shard " + shard + "; the shards are 0 to " + (shards.size() - 1)));
+                new IllegalArgumentException("this node does not know shard " + shard));
   }
 
   /**
@@ -407,7 +438,7 @@ public final class RatisNode implements AutoCloseable {
   public void drain(Duration timeout) {
     try {
       CompletableFuture.allOf(
-              shards.stream().map(ReplicatedShard::close).toArray(CompletableFuture[]::new))
+              shards.all().stream().map(ReplicatedShard::close).toArray(CompletableFuture[]::new))
           .get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException | TimeoutException e) {
       log.atWarn().setCause(e).log("publishes were still in progress at the shutdown timeout");
@@ -420,6 +451,7 @@ public final class RatisNode implements AutoCloseable {
   public void close() throws IOException {
     closing = true;
     maintenance.close();
+    splits.close();
     scrub.close();
     backups.close();
     server.close();

@@ -16,10 +16,12 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.statemachine.StateMachine;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +49,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
   final Progress progress;
   final TermRecord term;
   final ReplicaHealth health;
+  final Splits splits;
   final Removal removal = new Removal();
   final LogReaders logReaders = new LogReaders();
 
@@ -67,10 +70,12 @@ final class RatisReplica implements ReplicatedShard.Replica {
       RocksStores stores,
       LongSupplier stampMillis,
       Executor answers,
+      Splits splits,
       Function<RatisReplica, ReplicaHealth> health) {
     this.number = group.shard;
     this.group = group;
     this.voters = voters;
+    this.splits = splits;
     this.bootstrap = bootstrap;
     this.peers = peers;
     this.data = data;
@@ -96,9 +101,14 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return created;
   }
 
+  /** Sets who is told what a replica applies, once there is one. */
+  void listen(ApplyListener told) {
+    this.listener = told;
+  }
+
   /** Starts the replica if there is one; if that fails, takes it out of service and reports why. */
   void start(ApplyListener told) {
-    this.listener = told;
+    listen(told);
     try {
       if (isBootstrapping() && Files.exists(data.staged(number))) {
         takeStaged();
@@ -138,7 +148,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return Files.exists(logDirectory()) || Files.exists(home.root());
   }
 
-  /** Returns whether this is a new cluster's first replica here, and has not started yet. */
+  /** Returns whether this is one of the shard's first replicas, and has not started yet. */
   boolean isBootstrapping() {
     return bootstrap.pending().contains(number);
   }
@@ -156,6 +166,14 @@ final class RatisReplica implements ReplicatedShard.Replica {
   /** Returns whether the replica failed, or Ratis closed it, as it does after an error. */
   boolean isOutOfService() {
     return problem.text() != null || group.isClosed();
+  }
+
+  /** Returns whether it is complete, and has yet to apply the split of a range. */
+  boolean isBefore(HashRange split) {
+    RocksShardStore store = reader.store();
+    return store != null
+        && isIntact()
+        && store.reader().split().range().modulus() <= split.modulus();
   }
 
   /** Begins to bring a new, empty replica to this node. */
@@ -352,6 +370,11 @@ final class RatisReplica implements ReplicatedShard.Replica {
   }
 
   @Override
+  public long maxPendingBytes(int shards) {
+    return data.budget().pendingBytes(shards);
+  }
+
+  @Override
   public boolean isNearlyFull() {
     return health.isNearlyFull();
   }
@@ -387,7 +410,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
         extent.diskBytes(),
         extent.subjects(),
         why == null ? whyBehind() : why,
-        extent.archive());
+        extent.archive(),
+        extent.isPruning());
   }
 
   private @Nullable String whyBehind() {

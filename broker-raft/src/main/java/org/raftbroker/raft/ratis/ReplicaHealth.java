@@ -166,6 +166,16 @@ final class ReplicaHealth {
     update();
   }
 
+  /**
+   * Returns whether all voters have just reported that their disks have room. Only for a leader.
+   */
+  boolean isEveryVoterWell() {
+    ShardHealth known = shard;
+    return known.followers().size() + 1 == known.voters()
+        && !known.leader().isLow()
+        && known.followers().values().stream().noneMatch(Health::isLow);
+  }
+
   /** Does what {@link ShardHealth#holdsBack} does. */
   boolean holdsBack(String followerId) {
     return shard.holdsBack(followerId);

@@ -9,6 +9,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Layout;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,12 +37,13 @@ final class ReplicaMoves {
 
   private final RaftPeerId self;
   private final List<RatisReplica> replicas;
+  private final Layout first;
   private final Supplier<@Nullable ClusterMap> wanted;
   private final ExecutorService steps;
   private final Set<Integer> underWay = ConcurrentHashMap.newKeySet();
 
   // Each element is only touched by the step of its shard.
-  private final int[] stepsOutOfService;
+  private final int[] stepsOutOfService = new int[Layout.MAX_SHARDS];
 
   /**
    * @param wanted returns null while unknown: then only damaged replicas are rebuilt
@@ -49,13 +51,14 @@ final class ReplicaMoves {
   ReplicaMoves(
       RaftPeerId self,
       List<RatisReplica> replicas,
+      Layout first,
       Supplier<@Nullable ClusterMap> wanted,
       ExecutorService steps) {
     this.self = self;
     this.replicas = replicas;
     this.wanted = wanted;
     this.steps = steps;
-    this.stepsOutOfService = new int[replicas.size()];
+    this.first = first;
   }
 
   /** Takes the next step for a shard, unless one is in progress. */
@@ -87,12 +90,15 @@ final class ReplicaMoves {
       new ReplicaRecovery(replica, self).goOn(map == null ? List.of() : map.placement(shard));
     } else if (replica.isOutOfService()) {
       recover(shard, replica);
-    } else if (map == null || replica.isBootstrapping()) {
+    } else if (map == null || isAboutToBeSplitOff(shard) || replica.isBootstrapping()) {
       // A replica that is being bootstrapped will start soon. Treating it as a new, empty one would
       // prevent that; if two of three nodes did so, no replica with a vote would be left for them
       // to join.
       return;
     } else if (wantedHere && !replica.isHere()) {
+      if (shard >= first.count() && !replica.splits.forgo(shard)) {
+        return;
+      }
       replica.arrive();
       new ReplicaRecovery(replica, self).goOn(map.placement(shard));
     } else if (replica.log.leads()) {
@@ -105,6 +111,12 @@ final class ReplicaMoves {
         && (!wantedHere || replica.log.leaderlessMillis() > LONELY_MILLIS)) {
       deleteIfItLostItsVote(replica);
     }
+  }
+
+  /** Returns whether this node's replica of the parent is behind, and will make this one. */
+  private boolean isAboutToBeSplitOff(int shard) {
+    return shard >= first.count()
+        && replicas.get(first.parentOf(shard).number()).isBefore(first.parentOf(shard));
   }
 
   /** Starts the replica again from time to time: its failure, such as a full disk, may be over. */

@@ -10,10 +10,14 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Layout;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
+import org.raftbroker.raft.Splitter;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.slf4j.Logger;
@@ -21,8 +25,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the regular work of shards: {@link Leadership}, {@link Removal}, {@link AgeLimit}, {@link
- * LogCompaction} and {@link ReplicaMoves}. Each kind has a thread of its own, so that one that
- * waits for the disk or the log holds up no other.
+ * SplitUpkeep}, {@link LogCompaction} and {@link ReplicaMoves}. Each kind has a thread of its own,
+ * so that one that waits for the disk or the log holds up no other.
  */
 final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
@@ -39,7 +43,7 @@ final class ShardMaintenance implements AutoCloseable {
 
   private final ReplicatedShard.Shared shared;
   private final Supplier<@Nullable ClusterMap> wanted;
-  private final List<Parts> byShard = new ArrayList<>();
+  private final List<Parts> byShard;
   private final List<ExecutorService> threads = new ArrayList<>();
   private final ExecutorService steps;
   private final ReplicaMoves moves;
@@ -50,6 +54,7 @@ final class ShardMaintenance implements AutoCloseable {
       ReplicatedShard shard,
       Leadership leadership,
       AgeLimit ageLimit,
+      SplitUpkeep splits,
       LogCompaction compaction) {}
 
   private interface Work {
@@ -57,38 +62,53 @@ final class ShardMaintenance implements AutoCloseable {
         throws IOException, InterruptedException, ExecutionException, TimeoutException;
   }
 
+  private interface Step {
+    boolean isBehindAfter(Parts parts)
+        throws InterruptedException, ExecutionException, TimeoutException;
+  }
+
   ShardMaintenance(
       ReplicatedShard.Shared shared,
-      RaftConfig config,
+      IntFunction<RaftConfig> configByShards,
       Disk disk,
       List<RatisReplica> replicas,
-      List<ReplicatedShard> shards,
+      ReplicatedShards shards,
       Supplier<@Nullable ClusterMap> wanted) {
     this.shared = shared;
     this.wanted = wanted;
     this.steps =
-        Executors.newFixedThreadPool(
-            Math.min(shards.size(), MAX_STEPS_AT_A_TIME), RatisNode.daemon("replica-moves"));
-    this.moves = new ReplicaMoves(RaftPeerId.valueOf(shared.selfId()), replicas, wanted, steps);
+        Executors.newFixedThreadPool(MAX_STEPS_AT_A_TIME, RatisNode.daemon("replica-moves"));
+    this.moves =
+        new ReplicaMoves(
+            RaftPeerId.valueOf(shared.selfId()),
+            replicas,
+            Layout.of(shards.layout().first()),
+            wanted,
+            steps);
     ExecutorService handOvers = Executors.newCachedThreadPool(RatisNode.daemon("hand-over"));
     threads.add(handOvers);
     threads.add(steps);
-    for (RatisReplica replica : replicas) {
-      ReplicatedShard shard = shards.get(replica.number);
-      byShard.add(
-          new Parts(
-              replica,
-              shard,
-              new Leadership(replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
-              new AgeLimit(shard, shared.clockMillis()),
-              new LogCompaction(replica, config, disk)));
-    }
+    this.byShard =
+        shards.map(
+            shard -> {
+              RatisReplica replica = replicas.get(shard.number());
+              return new Parts(
+                  replica,
+                  shard,
+                  new Leadership(
+                      replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
+                  new AgeLimit(shard, shared.clockMillis()),
+                  new SplitUpkeep(replica, new Splitter(shard, shards)),
+                  new LogCompaction(
+                      replica, () -> configByShards.apply(shard.range().modulus()), disk));
+            });
   }
 
   void start() {
     repeat("leadership", Leadership.PERIOD_MILLIS, each(parts -> parts.leadership.check()));
     repeat("shard-maintenance", PERIOD_MILLIS, each(this::maintain));
-    repeat("removal", PERIOD_MILLIS, this::remove);
+    repeat("removal", PERIOD_MILLIS, () -> inTurns(this::remove));
+    repeat("splits", PERIOD_MILLIS, () -> inTurns(parts -> parts.splits.step(wanted.get())));
     repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, each(parts -> parts.compaction.limitLog()));
     repeat("compactions", PERIOD_MILLIS, each(parts -> parts.compaction.compactStore()));
   }
@@ -133,16 +153,16 @@ final class ShardMaintenance implements AutoCloseable {
     }
   }
 
-  /** Lets the shards remove in turn, until none of them is behind. */
-  private void remove() {
+  private boolean remove(Parts parts)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    return parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong());
+  }
+
+  /** Lets the shards take steps in turn, until none of them is behind. */
+  private void inTurns(Step step) {
     AtomicBoolean isBehind = new AtomicBoolean(true);
     while (isBehind.getAndSet(false)) {
-      each(parts -> {
-            if (parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong())) {
-              isBehind.set(true);
-            }
-          })
-          .run();
+      each(parts -> isBehind.compareAndSet(false, step.isBehindAfter(parts))).run();
     }
   }
 

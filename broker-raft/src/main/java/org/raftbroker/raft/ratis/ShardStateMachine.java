@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.ratis.SnapshotDirectory.VerifiedSnapshot;
@@ -97,7 +98,7 @@ final class ShardStateMachine extends BaseStateMachine {
   private void load() throws IOException {
     replica.home.dropOld();
     RocksShardStore store = newestStore();
-    replica.reader.use(store);
+    use(store);
     replica.logFiles.requireWhole(snapshotIndex(), store.appliedIndex());
     // Ratis reads all entries since the snapshot, and keeps them in memory until it begins the next
     // file of the log. A new snapshot limits them to those that the store had not written yet.
@@ -114,6 +115,11 @@ final class ShardStateMachine extends BaseStateMachine {
     replica.progress.reached(snapshotIndex());
     // After a restart, subscriptions may be waiting for these messages.
     listener.onSkippedAhead(replica.number);
+  }
+
+  private void use(RocksShardStore store) {
+    replica.splits.learn(store.reader().split().range());
+    replica.reader.use(store);
   }
 
   private RocksShardStore newestStore() throws IOException {
@@ -246,7 +252,12 @@ final class ShardStateMachine extends BaseStateMachine {
       updateLastAppliedTermIndex(logEntry.getTerm(), index);
       return Message.EMPTY; // replayed after a restart
     }
-    Applied applied = Applier.apply(store.view(), entry(logEntry, transaction));
+    Entry entry = entry(logEntry, transaction);
+    SplitShard split = entry.split(store.view().split().range());
+    if (split != null) {
+      replica.splits.makeChild(replica, store, entry, split);
+    }
+    Applied applied = Applier.apply(store.view(), entry);
     store.write(applied.changes());
     updateLastAppliedTermIndex(logEntry.getTerm(), index);
     replica.removal.onApplied(applied.changes());
@@ -352,9 +363,17 @@ final class ShardStateMachine extends BaseStateMachine {
     return bytes;
   }
 
+  /** Does nothing while other replicas may still need the entry of a split. */
   private void publishSnapshot(RocksShardStore store) throws IOException {
+    if (!store.reader().split().isConfirmed()) {
+      return;
+    }
     Path unfinished = snapshots.makeRoom();
     store.checkpoint(unfinished);
+    if (!store.reader().split().isConfirmed()) {
+      SnapshotDirectory.deleteTree(unfinished); // it was split meanwhile
+      return;
+    }
     RocksStores.LastEntry last = replica.stores.lastEntry(unfinished);
     snapshots.publish(TermIndex.valueOf(last.term(), last.index()));
     log.atInfo()
@@ -383,7 +402,7 @@ final class ShardStateMachine extends BaseStateMachine {
         throw new IOException("the installed snapshot is missing");
       }
       verifyTables(installed.path);
-      replica.reader.use(restored(installed.path));
+      use(restored(installed.path));
       if (before != null) {
         before.close();
         replica.home.dropOld();

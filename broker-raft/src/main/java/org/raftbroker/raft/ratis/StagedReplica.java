@@ -7,12 +7,12 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.UnaryOperator;
 import org.raftbroker.group.Group;
-import org.raftbroker.raft.BackupSource.EncodedEntry;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command;
-import org.raftbroker.raft.command.CommandCodec;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.placement.ClusterMap;
@@ -22,48 +22,55 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
 /**
- * The first replica of a shard in a new cluster, made of an earlier cluster's checkpoint and log.
- * The result is a snapshot without a log, which takes the replica's place when that first starts.
- * The same input gives the same content on every node. One thread; blocks.
+ * The first replica of a shard, made of a copy of another store: its parent's, or that of an
+ * earlier cluster. The result is a snapshot without a log, which takes the replica's place when
+ * that first starts. The same input gives the same content on every node. One thread; blocks.
  */
-public final class StagedReplica implements AutoCloseable {
+final class StagedReplica implements AutoCloseable {
   private final Path result;
   private final Path work;
-  private final RocksShardStore store;
-  private boolean isAtEnd;
+  final RocksShardStore store;
 
-  /** Begins with a copy of a checkpoint, or of a closed store, on the data directory's disk. */
-  StagedReplica(DataDirectory data, RocksStores stores, int shard, Path checkpoint)
+  private interface Copy {
+    void to(Path directory) throws IOException;
+  }
+
+  private StagedReplica(DataDirectory data, RocksStores stores, int shard, Copy copy)
       throws IOException {
     this.result = data.staged(shard);
     this.work = result.resolveSibling(shard + ".work");
     SnapshotDirectory.deleteTree(result);
     SnapshotDirectory.deleteTree(work);
-    stores.restore(checkpoint, work.resolve("store"));
+    Files.createDirectories(work);
+    Durable.sync(data.staging().resolve(".."));
+    copy.to(work.resolve("store"));
     this.store = stores.open(work.resolve("store"));
   }
 
-  /** Applies the next entry, unless it or an earlier one is later than {@code untilMillis}. */
-  public void apply(EncodedEntry entry, long untilMillis) throws IOException {
-    // The time first: a later entry may have a feature level that this program cannot decode.
-    isAtEnd = isAtEnd || timeMillis(entry) > untilMillis;
-    if (!isAtEnd) {
-      apply(
-          CommandCodec.decodeEntry(
-              entry.term(), entry.index(), entry.content().asReadOnlyByteBuffer()));
+  /** Begins with a copy of a checkpoint, or of a closed store, on the data directory's disk. */
+  static StagedReplica of(DataDirectory data, RocksStores stores, int shard, Path checkpoint)
+      throws IOException {
+    return new StagedReplica(data, stores, shard, copy -> stores.restore(checkpoint, copy));
+  }
+
+  /** Makes the new shard of an entry that splits a store, and is the next one for that store. */
+  static StagedReplica splitFrom(
+      DataDirectory data, RocksStores stores, RocksShardStore parent, Entry entry)
+      throws IOException {
+    SplitShard split = Objects.requireNonNull(entry.split(parent.view().split().range()));
+    StagedReplica child =
+        new StagedReplica(data, stores, split.range().child().number(), parent::checkpoint);
+    try {
+      child.store.write(Applier.applyInChild(child.store.view(), entry));
+      return child;
+    } catch (RuntimeException e) {
+      child.close();
+      throw e;
     }
   }
 
-  static long timeMillis(EncodedEntry entry) throws IOException {
-    return CommandCodec.leaderTimeMillis(entry.content().asReadOnlyByteBuffer());
-  }
-
-  private void apply(Entry entry) {
+  void apply(Entry entry) {
     store.write(Applier.apply(store.view(), entry).changes());
-  }
-
-  long appliedIndex() {
-    return store.appliedIndex();
   }
 
   /**
@@ -71,13 +78,13 @@ public final class StagedReplica implements AutoCloseable {
    *
    * @param newMap turns the earlier cluster's map into the new one's, if this shard keeps it
    */
-  public void finish(UnaryOperator<ClusterMap> newMap) throws IOException {
+  void finish(UnaryOperator<ClusterMap> newMap) throws IOException {
     List<Command> commands = new ArrayList<>(List.of(new Command.SkipIds()));
     for (Group group : store.reader().groups("", Group.MAX_COUNT)) {
       commands.add(new Command.ReplaceGroup(group.name(), group.revision(), paused(group)));
     }
     VersionedMap map = store.reader().clusterMap();
-    if (map.version() > 0) {
+    if (map.version() > 0 && store.reader().split().range().number() == 0) {
       ClusterMap earlier = ClusterMapCodec.decode(ByteString.copyFrom(map.content()));
       commands.add(
           new Command.ReplaceClusterMap(
@@ -98,7 +105,8 @@ public final class StagedReplica implements AutoCloseable {
     return group.withSettings(group.settings().toBuilder().setPaused(true).build(), revision);
   }
 
-  private void writeSnapshot() throws IOException {
+  /** Completes the replica as it is. */
+  void writeSnapshot() throws IOException {
     Path group = work.resolve("group");
     Path snapshots = Files.createDirectories(group.resolve("sm"));
     store.checkpoint(

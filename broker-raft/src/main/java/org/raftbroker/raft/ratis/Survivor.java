@@ -8,8 +8,9 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
-import java.util.function.UnaryOperator;
+import java.util.function.BiFunction;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.raftbroker.message.Layout;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
@@ -22,7 +23,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param root the data directory; a running node may be using it
  */
-public record Survivor(Path root, String cluster, int shards) {
+public record Survivor(Path root, String cluster, int firstShards) {
   private static final Logger log = LoggerFactory.getLogger(Survivor.class);
 
   /** A forgotten request must not split a cluster that has recovered by itself. */
@@ -36,7 +37,7 @@ public record Survivor(Path root, String cluster, int shards) {
    * @throws IOException if a replica is missing or incomplete, or this program is too old for it
    */
   public List<String> describe() throws IOException {
-    var unused = bootstrap();
+    int shards = bootstrap().layout(firstShards).count();
     List<String> lines = new ArrayList<>();
     for (int shard = 0; shard < shards; shard++) {
       if (!Files.exists(logOf(shard)) || DataDirectory.quarantine(root, shard).mark() != null) {
@@ -58,7 +59,7 @@ public record Survivor(Path root, String cluster, int shards) {
               .toList();
       if (!changes.isEmpty()) {
         LogEntryProto last = changes.get(changes.size() - 1);
-        long millis = StagedReplica.timeMillis(BackupReader.encoded(last));
+        long millis = StagedShards.timeMillis(BackupReader.encoded(last));
         return "this node has the log until %s (entry %s)"
             .formatted(Instant.ofEpochMilli(millis), last.getIndex());
       }
@@ -77,10 +78,13 @@ public record Survivor(Path root, String cluster, int shards) {
    * Begins the new cluster if that was requested. Call it before the replicas start. Until its last
    * step, the old files stay as they are.
    *
-   * @param newMap turns the old cluster's map into the new one's
+   * @param newMap turns the old cluster's map into that of a new one with so many shards
    */
   public void beginIfRequested(
-      DataDirectory data, RocksStores stores, String selfId, UnaryOperator<ClusterMap> newMap)
+      DataDirectory data,
+      RocksStores stores,
+      String selfId,
+      BiFunction<ClusterMap, Integer, ClusterMap> newMap)
       throws IOException {
     if (!Files.exists(requestFile())) {
       return;
@@ -91,9 +95,7 @@ public record Survivor(Path root, String cluster, int shards) {
         log.atWarn().addKeyValue("requested", requested).log("--force-new-cluster has expired");
       } else if (data.clusterId().equals(Durable.read(requestFile()).getProperty(CLUSTER_ID))) {
         List<String> ends = describe();
-        for (int shard = 0; shard < shards; shard++) {
-          stage(data, stores, shard, newMap);
-        }
+        int shards = stage(data, stores, newMap);
         data.bootstrap().beginAlone(selfId, data.disk(), shards);
         log.atWarn()
             .addKeyValue("clusterId", data.clusterId())
@@ -105,8 +107,22 @@ public record Survivor(Path root, String cluster, int shards) {
     }
   }
 
-  private void stage(
-      DataDirectory data, RocksStores stores, int shard, UnaryOperator<ClusterMap> newMap)
+  /** Stages all shards, and returns their number. */
+  private int stage(
+      DataDirectory data, RocksStores stores, BiFunction<ClusterMap, Integer, ClusterMap> newMap)
+      throws IOException {
+    Layout onDisk = data.bootstrap().layout(firstShards);
+    try (StagedShards staged = new StagedShards(data, stores, onDisk)) {
+      for (int shard = 0; shard < onDisk.count(); shard++) {
+        stage(data, stores, shard, staged);
+      }
+      int shards = staged.layout().count();
+      staged.finish(earlier -> newMap.apply(earlier, shards));
+      return shards;
+    }
+  }
+
+  private void stage(DataDirectory data, RocksStores stores, int shard, StagedShards staged)
       throws IOException {
     Path store = data.store(shard).current();
     Path snapshots = logOf(shard).resolve("sm");
@@ -114,25 +130,22 @@ public record Survivor(Path root, String cluster, int shards) {
         stores.exists(store)
             && stores.lastEntry(store).index() >= SnapshotDirectory.latestIndex(snapshots);
     Path base = isStoreNewer ? store : SnapshotDirectory.latestIn(snapshots);
-    try (StagedReplica staged = new StagedReplica(data, stores, shard, base)) {
-      long next = staged.appliedIndex() + 1;
-      // Also entries that this node did not know to be committed: they may have been acknowledged.
-      for (LogFiles.Segment segment : new LogFiles(logOf(shard)).segments()) {
-        boolean isApplied = 0 <= segment.last() && segment.last() < next;
-        byte[] content = isApplied ? new byte[0] : Files.readAllBytes(segment.file());
-        if (segment.first() > next || LogScan.of(content).ending() == LogScan.Ending.DAMAGED) {
-          throw new IOException(
-              "the log of shard %s is damaged near entry %s; use another survivor, or restore a backup"
-                  .formatted(shard, next));
-        }
-        for (LogEntryProto entry : LogScan.entries(content)) {
-          if (entry.getIndex() == next && entry.hasStateMachineLogEntry()) {
-            staged.apply(BackupReader.encoded(entry), Long.MAX_VALUE);
-          }
-          next = Math.max(next, entry.getIndex() + 1);
-        }
+    long next = staged.add(shard, base) + 1;
+    // Also entries that this node did not know to be committed: they may have been acknowledged.
+    for (LogFiles.Segment segment : new LogFiles(logOf(shard)).segments()) {
+      boolean isApplied = 0 <= segment.last() && segment.last() < next;
+      byte[] content = isApplied ? new byte[0] : Files.readAllBytes(segment.file());
+      if (segment.first() > next || LogScan.of(content).ending() == LogScan.Ending.DAMAGED) {
+        throw new IOException(
+            "the log of shard %s is damaged near entry %s; use another survivor, or restore a backup"
+                .formatted(shard, next));
       }
-      staged.finish(newMap);
+      for (LogEntryProto entry : LogScan.entries(content)) {
+        if (entry.getIndex() == next && entry.hasStateMachineLogEntry()) {
+          staged.apply(shard, BackupReader.encoded(entry), Long.MAX_VALUE);
+        }
+        next = Math.max(next, entry.getIndex() + 1);
+      }
     }
   }
 

@@ -23,6 +23,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
@@ -46,6 +47,7 @@ import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
 import org.raftbroker.raft.command.Command.OpenArchive;
+import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.RegisterWorker;
@@ -54,6 +56,7 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Command.SubjectCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.CommandCodec;
@@ -143,7 +146,9 @@ final class ApplierTest {
                             .setAttempts(2)
                             .build()))),
             new RaiseLevel(FeatureLevel.FIRST),
-            new ReplaceClusterMap(0, ByteString.copyFromUtf8("map")));
+            new PruneSubjects(),
+            new ReplaceClusterMap(0, ByteString.copyFromUtf8("map")),
+            new SplitShard(HashRange.ALL, Map.of("n1", "host:1")));
     Set<Class<?>> kinds = new HashSet<>();
     oneOfEach.forEach(command -> kinds.add(command.getClass()));
 
@@ -766,6 +771,7 @@ final class ApplierTest {
         List.of(),
         Changes.Kept.NONE,
         null,
-        GroupChanges.NONE);
+        GroupChanges.NONE,
+        null);
   }
 }

@@ -175,7 +175,8 @@ final class ApplyPropertyTest {
         right.archived(),
         retention,
         right.clusterMap(),
-        right.groups());
+        right.groups(),
+        null);
   }
 
   private void check(

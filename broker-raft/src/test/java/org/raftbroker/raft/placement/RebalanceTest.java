@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.placement.ClusterMember.State;
 
@@ -150,5 +151,22 @@ class RebalanceTest {
 
   private static ClusterMember member(String id) {
     return new ClusterMember(id, id + ":1", id + ":2", id + ":3", "disk", State.ACTIVE);
+  }
+
+  @Test
+  void aSplitNeedsTheLevelAndDoublesUpToTheLimit() {
+    ClusterMap old = ClusterMap.of(3, 24, List.of()).withLevels(new Levels(1, 1, 0, 0));
+    ClusterMap finalized = old.withLevels(new Levels(2, 2, 0, 0));
+    ClusterMap splitting = ClusterChange.split(finalized, 24, 48).withShards(new Layout(24, 30));
+    ClusterMap done = splitting.withShards(new Layout(24, 48));
+
+    assertThatThrownBy(() -> ClusterChange.split(old, 24, 48)).hasMessageContaining("finalize");
+    assertThat(splitting.targetShards()).isEqualTo(48);
+    assertThat(ClusterChange.split(splitting, 24, 48)).isEqualTo(splitting);
+    assertThat(ClusterChange.split(done, 24, 48)).isEqualTo(done);
+    assertThatThrownBy(() -> ClusterChange.split(splitting, 24, 60))
+        .hasMessageContaining("the next number is 48");
+    assertThatThrownBy(() -> ClusterChange.split(done, 24, 96))
+        .hasMessageContaining("the limit is 64");
   }
 }

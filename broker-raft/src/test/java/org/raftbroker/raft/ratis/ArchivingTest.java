@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -38,6 +39,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
@@ -45,6 +47,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveConfig;
 import org.raftbroker.raft.archive.ArchiveObserver;
@@ -208,6 +211,52 @@ final class ArchivingTest {
       assertThat(archivedSubject(orders).messages()).isEqualTo(315);
       assertThat(catalog.reserved(List.of(orders)))
           .isEqualTo(Map.of(orders, List.of(new ReservedRange(orders, 301, 305))));
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void bothHalvesOfASplitArchiveTheirOwnSubjectsAndAreRecoveredAsOne() throws Exception {
+    List<Subject> subjects =
+        IntStream.range(0, 8).mapToObj(i -> new Subject(orders.name() + "." + i)).toList();
+    try (ThreeReplicas cluster = start("first", false)) {
+      subjects.forEach(subject -> publish(cluster.node("n1"), subject, 1, 3));
+      awaitAllArchived(cluster);
+      stopArchivers();
+      subjects.forEach(subject -> publish(cluster.node("n1"), subject, 4, 5));
+      cluster.split(HashRange.ALL);
+      subjects.forEach(subject -> publish(cluster.node("n2"), subject, 6, 6));
+      startArchivers(cluster, false);
+
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(
+              () ->
+                  cluster.node("n3").ratis.shards().all().stream()
+                      .map(ReplicatedShard::status)
+                      .allMatch(half -> !half.isPruning() && half.archive().backlogIds() == 0));
+      for (Subject subject : subjects) {
+        assertThat(archivedSubject(subject).messages()).isEqualTo(6);
+        for (long id = 1; id <= 6; id++) {
+          assertThat(cluster.node("n3").body(subject, id)).isEqualTo("m" + id);
+        }
+      }
+    } finally {
+      stopArchivers();
+    }
+
+    try (ThreeReplicas recovered = start("second", true)) {
+      awaitOpen(recovered);
+      recovered.split(HashRange.ALL);
+      for (Subject subject : subjects) {
+        assertThat(recovered.node("n1").body(subject, 6)).isEqualTo("m6");
+        long id = recovered.node("n1").publish(subject, "new").id(0);
+        assertThat(id).isGreaterThan(ArchiveState.SKIPPED_IDS);
+        await()
+            .atMost(ThreeReplicas.PATIENCE)
+            .until(() -> archivedSubject(subject).archivedId() == id);
+      }
     } finally {
       stopArchivers();
     }
@@ -527,7 +576,7 @@ final class ArchivingTest {
     for (ThreeReplicas.Node node : cluster.running()) {
       Archiver archiver =
           new Archiver(
-              node.ratis.replicatedShards(),
+              node.ratis.shards(),
               new CrashingArchive(),
               new CrashingCatalog(),
               SMALL_STEPS,

@@ -10,6 +10,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -126,7 +127,10 @@ final class GoldenDataTest {
   }
 
   private static List<GoldenLog> logs(int level) {
-    return List.of(embedded(level), log(level, "archived"));
+    return Stream.of("embedded", "archived", "split")
+        .limit(level < FeatureLevel.SPLITS ? 2 : 3)
+        .map(name -> log(level, name))
+        .toList();
   }
 
   private static GoldenLog embedded(int level) {

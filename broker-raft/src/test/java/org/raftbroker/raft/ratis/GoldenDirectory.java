@@ -80,7 +80,7 @@ final class GoldenDirectory implements CommitObserver, AutoCloseable {
       ratis.bootstrap(
           new TreeMap<>(Map.of("n1", "disk")), List.of(List.of("n1")), "", ApplyListener.all());
     }
-    shard = ratis.replicatedShards().get(0);
+    shard = ratis.shards().all().get(0);
     await().atMost(Duration.ofMinutes(1)).until(shard::leads);
     shard.writeEmptyEntry().join();
   }

@@ -78,7 +78,7 @@ record GoldenLog(Path file) {
         ? IntStream.range(0, outcome.size()).mapToObj(outcome::id).toList()
             + " reused "
             + outcome.keyReused()
-        : "out of order";
+        : outcome.toString();
   }
 
   /** Returns what clients can learn from a store. */

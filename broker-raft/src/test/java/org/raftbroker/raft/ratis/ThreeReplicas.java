@@ -26,6 +26,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.localservers.PortBlock;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -38,6 +39,7 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.health.DiskConfig;
@@ -109,6 +111,18 @@ final class ThreeReplicas implements AutoCloseable {
             .withPlacements(placements)
             .withId(ClusterId.of(FIRST_DISKS));
     running().forEach(node -> node.ratis.follow(map));
+  }
+
+  /** Commits the split of a range, whichever of its replicas are up. */
+  void split(HashRange range) {
+    Map<String, String> voters = new TreeMap<>(addressById);
+    voters.keySet().retainAll(IDS);
+    propose(range.number(), new SplitShard(range, voters));
+    for (Node node : running()) {
+      await()
+          .atMost(PATIENCE)
+          .until(() -> node.ratis.shards().layout().count() > range.child().number());
+    }
   }
 
   private SortedMap<String, String> firstMembersAnd(String id) {
@@ -285,7 +299,7 @@ final class ThreeReplicas implements AutoCloseable {
     }
 
     ReplicatedShard shard(int number) {
-      return ratis.replicatedShards().get(number);
+      return ratis.shards().all().get(number);
     }
 
     Outcome publish(Subject subject, String... bodies) {

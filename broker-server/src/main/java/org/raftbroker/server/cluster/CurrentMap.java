@@ -7,6 +7,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.raftbroker.message.Layout;
 import org.raftbroker.raft.placement.ClusterMap;
 
 /**
@@ -19,6 +20,7 @@ public final class CurrentMap {
 
   private final List<Consumer<ClusterMap>> watchers = new CopyOnWriteArrayList<>();
   private final Set<Waiting> waiting = ConcurrentHashMap.newKeySet();
+  private final Layout first;
   private volatile Versioned current;
 
   /** A map with its version; 0 if the map is only expected. */
@@ -28,6 +30,12 @@ public final class CurrentMap {
 
   public CurrentMap(ClusterMap expected) {
     this.current = new Versioned(0, expected);
+    this.first = Layout.of(expected.placements().size());
+  }
+
+  /** Returns the layout that the cluster began with. */
+  public Layout first() {
+    return first;
   }
 
   /** Registers a watcher, which is called on the thread that delivers a map. Must not block. */

@@ -30,12 +30,13 @@ public final class PlacedReplicas implements ReplicaDirectory {
     List<List<String>> now = new ArrayList<>();
     for (int shard = 0; shard < map.placements().size(); shard++) {
       List<String> placement = map.placement(shard);
-      if (placement.equals(placements.get(shard))) {
-        now.add(replicas.get(shard));
+      List<String> before = of(placements, shard);
+      if (placement.equals(before)) {
+        now.add(of(replicas, shard));
         continue;
       }
       Set<String> both = new LinkedHashSet<>(placement);
-      both.addAll(placements.get(shard));
+      both.addAll(before);
       both.retainAll(map.members().keySet());
       now.add(List.copyOf(both));
     }
@@ -45,7 +46,14 @@ public final class PlacedReplicas implements ReplicaDirectory {
 
   @Override
   public List<String> replicas(int shard) {
-    return replicas.get(shard);
+    return of(replicas, shard);
+  }
+
+  /** A shard that is newer than the list is where its parent is. */
+  private List<String> of(List<List<String>> byShard, int shard) {
+    return shard < byShard.size()
+        ? byShard.get(shard)
+        : of(byShard, current.first().parentOf(shard).number());
   }
 
   @Override

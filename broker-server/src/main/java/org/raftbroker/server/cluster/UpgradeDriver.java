@@ -2,7 +2,6 @@ package org.raftbroker.server.cluster;
 
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -11,7 +10,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
-import org.raftbroker.raft.Shard;
+import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.Levels;
@@ -38,7 +37,7 @@ public final class UpgradeDriver {
   private final UpgradeConfig config;
   private final MapEditor editor;
   private final BooleanSupplier leadsTheMap;
-  private final List<? extends Shard> shards;
+  private final Shards shards;
   private final IntConsumer raiseArchive;
   private final InstantSource clock;
 
@@ -56,13 +55,13 @@ public final class UpgradeDriver {
       UpgradeConfig config,
       MapEditor editor,
       BooleanSupplier leadsTheMap,
-      List<? extends Shard> shards,
+      Shards shards,
       IntConsumer raiseArchive,
       InstantSource clock) {
     this.config = config;
     this.editor = editor;
     this.leadsTheMap = leadsTheMap;
-    this.shards = List.copyOf(shards);
+    this.shards = shards;
     this.raiseArchive = raiseArchive;
     this.clock = clock;
   }
@@ -129,8 +128,9 @@ public final class UpgradeDriver {
 
   private void raise(int level) throws InterruptedException, ExecutionException, TimeoutException {
     raiseArchive.accept(level);
-    for (Shard shard : shards) {
-      await(shard.submit(new RaiseLevel(level)));
+    // A shard that is split off meanwhile may be a copy from before its parent was raised.
+    for (int shard = 0; shard < shards.all().size(); shard++) {
+      await(shards.get(shard).submit(new RaiseLevel(level)));
     }
     // Last, because nodes use the level's features as soon as they see it in the map.
     await(editor.change(map -> map.withLevels(map.levels().reached(level))));

@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
+import org.raftbroker.message.Layout;
 import org.raftbroker.server.membership.Member;
 
 /**
@@ -37,7 +38,10 @@ public record ClusterConfig(String name, int shards, int replicas, List<Member> 
       yaml.problem("name", missingOr(name, "must be 1 to 64 of a-z, 0-9 and -"));
     }
     return new ClusterConfig(
-        name, yaml.count("shards", 1, 1, 64), yaml.count("replicas", 3, 1, 7), members(yaml));
+        name,
+        yaml.count("shards", 1, 1, Layout.MAX_SHARDS),
+        yaml.count("replicas", 3, 1, 7),
+        members(yaml));
   }
 
   static boolean isMemberId(String text) {

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.quota.Quotas;
@@ -51,7 +52,8 @@ public record AdminService(
     Delivery delivery,
     BooleanSupplier ready,
     Supplier<List<String>> problems,
-    Supplier<Activity> activity) {
+    Supplier<Activity> activity,
+    LongSupplier spareDiskBytes) {
   static final int MAX_SUBSCRIPTIONS = 1000;
 
   private static final int DEFAULT_SUBSCRIPTIONS = 50;
@@ -89,7 +91,8 @@ public record AdminService(
             .setReady(ready.getAsBoolean())
             .addAllProblems(problems.get())
             .setSubscriptions(delivery.subscriptions())
-            .setActivity(activity.get());
+            .setActivity(activity.get())
+            .setSpareDiskBytes(spareDiskBytes.getAsLong());
     for (MemberView view : membership.members()) {
       node.addMembers(
           org.raftbroker.proto.admin.Member.newBuilder()
@@ -166,6 +169,7 @@ public record AdminService(
         .setArchiveBacklogMessages(status.archive().backlogMessages())
         .setArchiveBacklogBytes(status.archive().backlogBytes())
         .setArchivedIndex(status.archive().archivedIndex())
+        .setPruning(status.isPruning())
         .build();
   }
 

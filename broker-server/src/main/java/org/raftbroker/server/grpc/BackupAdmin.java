@@ -31,7 +31,9 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
   }
 
   private CompletableFuture<Checkpoint> create(CreateCheckpointRequest request) {
-    return source.checkpoint(request.getShard()).thenApply(BackupAdmin::toProto);
+    return source
+        .checkpoint(request.getShard(), request.getShards())
+        .thenApply(BackupAdmin::toProto);
   }
 
   private static Checkpoint toProto(BackupSource.Checkpoint taken) {
@@ -40,6 +42,7 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
             .setId(taken.id())
             .setClusterId(taken.clusterId())
             .setIndex(taken.index())
+            .setFirstShards(taken.firstShards())
             .setTimeMillis(taken.timeMillis());
     for (BackupSource.File file : taken.files()) {
       proto.addFilesBuilder().setName(file.name()).setTag(file.tag()).setBytes(file.bytes());
@@ -61,7 +64,11 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
 
   private CompletableFuture<ReadLogResponse> readLog(ReadLogRequest request) {
     return source
-        .log(request.getClusterId(), request.getShard(), request.getAfterIndex())
+        .log(
+            request.getClusterId(),
+            request.getShard(),
+            request.getShards(),
+            request.getAfterIndex())
         .thenApply(BackupAdmin::toProto);
   }
 
@@ -69,6 +76,7 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
     ReadLogResponse.Builder proto =
         ReadLogResponse.newBuilder()
             .setLastIndex(page.lastIndex())
+            .setNewShard(page.newShard())
             .setCompleteUntilMillis(page.completeUntilMillis());
     for (BackupSource.EncodedEntry entry : page.entries()) {
       proto

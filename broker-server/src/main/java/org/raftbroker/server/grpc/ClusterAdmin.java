@@ -19,7 +19,9 @@ import org.raftbroker.raft.placement.Upgrade;
 import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 
-/** Administration of members, placement and upgrades. Runs on event loops and never blocks. */
+/**
+ * Administration of members, placement, splits and upgrades. Runs on event loops and never blocks.
+ */
 public record ClusterAdmin(CurrentMap current, MapEditor editor) {
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin
@@ -33,7 +35,7 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
     return editor.change(map -> changed(map, request)).thenApply(changed -> description());
   }
 
-  private static ClusterMap changed(ClusterMap map, ChangeClusterRequest request) {
+  private ClusterMap changed(ClusterMap map, ChangeClusterRequest request) {
     return switch (request.getChangeCase()) {
       case DRAIN -> ClusterChange.drain(map, request.getDrain());
       case ACTIVATE -> ClusterChange.activate(map, request.getActivate());
@@ -45,10 +47,11 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
       }
       case PAUSE -> map.withPaused(request.getPause());
       case FINALIZE -> request.getFinalize() ? Upgrade.finalized(map) : map;
+      case SPLIT -> ClusterChange.split(map, current.first().count(), request.getSplit());
       case CHANGE_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST,
-              "the request has no change; set one of drain, activate, remove, move, pause, finalize");
+              "the request has no change; set one of drain, activate, remove, move, pause, finalize, split");
     };
   }
 
@@ -61,6 +64,7 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
             .setReplicas(map.replicas())
             .setPaused(map.paused())
             .setClusterId(map.id())
+            .setTargetShards(Math.max(map.placements().size(), map.targetShards()))
             .setLevel(map.levels().level())
             .setTargetLevel(map.levels().target())
             .setFinalizeAtMillis(map.levels().finalizeAtMillis());

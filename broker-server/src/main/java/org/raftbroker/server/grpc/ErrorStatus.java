@@ -163,6 +163,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
       case TRANSFER_FAILED,
           BACKUP_REFUSED,
           MOVE_REFUSED,
+          SPLIT_REFUSED,
           UNEXPECTED_LAST_ID,
           LEASE_LOST,
           SETTLED_OUT_OF_ORDER,

@@ -8,6 +8,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.proto.PublishRequest;
@@ -60,11 +61,14 @@ final class PublishFrame {
     PublishFrame frame = new PublishFrame(requests.size(), tracer);
     @Nullable NewMessage[] valid = new @Nullable NewMessage[requests.size()];
     Shard[] shardOfValid = new Shard[requests.size()];
+    // One for the whole frame, so that all messages of a subject stay in the same part.
+    Layout layout = shards.layout();
+    List<? extends Shard> all = shards.all();
     for (int i = 0; i < valid.length; i++) {
       NewMessage message;
       try {
         message = check.apply(requests.get(i));
-        shardOfValid[i] = shards.of(message.subject());
+        shardOfValid[i] = all.get(layout.shardOf(message.subject()));
         WireFormat.checkBody(message, shardOfValid[i].maxBodyBytes(message.subject()));
       } catch (BrokerException refusal) {
         frame.errors[i] = ErrorStatus.of(refusal);
@@ -83,7 +87,7 @@ final class PublishFrame {
                   + " (limits.maxBodyBytes); send smaller frames",
               frame.bodyBytes, limits.maxBodyBytes()));
     }
-    frame.split(requests, valid, shardOfValid, quotas, shards.all().size());
+    frame.split(requests, valid, shardOfValid, quotas, layout.count());
     return frame;
   }
 

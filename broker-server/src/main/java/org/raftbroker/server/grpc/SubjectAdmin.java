@@ -7,6 +7,8 @@ import java.util.Base64;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.raftbroker.engine.quota.Quotas;
@@ -141,7 +143,13 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   }
 
   private CompletableFuture<ListSubjectsResponse> list(Caller caller, ListSubjectsRequest request) {
-    Stream<Shard> awaited = request.getPageToken().isEmpty() ? shards.all().stream() : Stream.of();
+    return shards.withLayout(layout -> listOnce(caller, request));
+  }
+
+  private CompletableFuture<ListSubjectsResponse> listOnce(
+      Caller caller, ListSubjectsRequest request) {
+    Stream<? extends Shard> awaited =
+        request.getPageToken().isEmpty() ? shards.all().stream() : Stream.of();
     return CompletableFuture.allOf(
             awaited.map(SubjectAdmin::caughtUp).toArray(CompletableFuture[]::new))
         .thenCompose(
@@ -179,7 +187,10 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
   }
 
   private ListSubjectsResponse page(List<KnownSubject> found, int pageSize) {
-    List<KnownSubject> page = found.stream().sorted(BY_NAME).limit(pageSize).toList();
+    // A replica that has not applied a split yet lists the subjects of both halves.
+    Set<KnownSubject> distinct = new TreeSet<>(BY_NAME);
+    distinct.addAll(found);
+    List<KnownSubject> page = distinct.stream().limit(pageSize).toList();
     ListSubjectsResponse.Builder answer = ListSubjectsResponse.newBuilder();
     for (KnownSubject known : page) {
       if (!known.state().isDeleted()) {

@@ -51,11 +51,9 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
     if (request.hasAttach()) {
       links.put(
           key,
-          dispatchers
-              .get(request.getAttach().getShard())
-              .attach(
-                  request.getAttach(),
-                  frame -> send(LinkResponse.newBuilder().setKey(key).setDispatch(frame))));
+          dispatchers.attach(
+              request.getAttach(),
+              frame -> send(LinkResponse.newBuilder().setKey(key).setDispatch(frame))));
     } else if (request.hasMatch()) {
       var unused =
           matches

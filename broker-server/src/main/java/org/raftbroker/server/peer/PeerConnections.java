@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
@@ -51,6 +52,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
   private final EventLoops loops;
   private final Map<String, PeerConnection> connectionById = new ConcurrentHashMap<>();
   private volatile boolean closed;
+  private volatile IntConsumer shardCounts = count -> {};
 
   public PeerConnections(
       Membership membership, PeerCredentials credentials, PeerConfig config, EventLoops loops) {
@@ -86,7 +88,19 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
       throw noWayTo(memberId);
     }
     return new PeerReplica(
-        shard, query -> ask(memberId, PeerGrpc.getAskMethod(), query, config.readTimeout()));
+        shard,
+        query ->
+            ask(memberId, PeerGrpc.getAskMethod(), query, config.readTimeout())
+                .thenApply(
+                    result -> {
+                      shardCounts.accept(result.getShards());
+                      return result;
+                    }));
+  }
+
+  /** Passes on how many shards each replica knows of, before its answer is used. */
+  public void reportShardsTo(IntConsumer listener) {
+    shardCounts = listener;
   }
 
   /** Returns an unstarted call; null if the member is unknown or this node is stopping. */

@@ -64,7 +64,7 @@ public final class PeerService {
     this.dispatchers = dispatchers;
     this.matches = matches;
     this.submissions = submissions;
-    this.answers = new ReplicaQueryHandler(replicas);
+    this.answers = new ReplicaQueryHandler(replicas, shards);
     this.shards = shards;
     this.broadcast = broadcast;
     this.loops = loops;

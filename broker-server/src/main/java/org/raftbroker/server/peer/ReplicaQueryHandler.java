@@ -22,7 +22,7 @@ import org.raftbroker.raft.Shards;
  *
  * @param replicas by shard; those that do not exist refuse to answer
  */
-record ReplicaQueryHandler(List<? extends ShardQueries> replicas) {
+record ReplicaQueryHandler(List<? extends ShardQueries> replicas, Shards shards) {
   /** Most bytes that one answer may use in memory here, whatever the peer asks for. */
   private static final int MAX_READ_BYTES = 8 << 20;
 
@@ -35,13 +35,16 @@ record ReplicaQueryHandler(List<? extends ShardQueries> replicas) {
     } catch (BrokerException refusal) {
       answer = CompletableFuture.failedFuture(refusal);
     }
-    return answer.exceptionallyCompose(
-        failure -> {
-          Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-          return cause instanceof BrokerException refusal
-              ? CompletableFuture.completedFuture(ReplicaFormat.refusal(refusal))
-              : CompletableFuture.failedFuture(failure);
-        });
+    return answer
+        .exceptionallyCompose(
+            failure -> {
+              Throwable cause =
+                  failure instanceof CompletionException ? failure.getCause() : failure;
+              return cause instanceof BrokerException refusal
+                  ? CompletableFuture.completedFuture(ReplicaFormat.refusal(refusal))
+                  : CompletableFuture.failedFuture(failure);
+            })
+        .thenApply(result -> result.toBuilder().setShards(shards.layout().count()).build());
   }
 
   private static CompletableFuture<ReplicaResult> ask(ShardQueries replica, ReplicaQuery query) {

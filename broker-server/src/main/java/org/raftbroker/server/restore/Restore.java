@@ -14,23 +14,22 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.Backup;
 import org.raftbroker.backup.BackupException;
 import org.raftbroker.backup.Repository;
 import org.raftbroker.backup.Repository.Part;
 import org.raftbroker.backup.RestorePoint;
+import org.raftbroker.message.Layout;
 import org.raftbroker.proto.backup.StoredEntry;
 import org.raftbroker.proto.backup.StoredFile;
 import org.raftbroker.raft.BackupSource.EncodedEntry;
 import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.placement.Placement;
 import org.raftbroker.raft.ratis.RatisNode;
-import org.raftbroker.raft.ratis.StagedReplica;
+import org.raftbroker.raft.ratis.StagedShards;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,6 +54,7 @@ public final class Restore {
   private @Nullable BackupException failure;
   private long failedNanos;
   private String staged = "";
+  private ClusterMap stagedMap;
 
   private interface Step {
     void run(Repository repository) throws IOException;
@@ -67,6 +67,7 @@ public final class Restore {
     this.config = config;
     this.ratis = ratis;
     this.firstMap = firstMap;
+    this.stagedMap = firstMap;
     this.selfId = selfId;
   }
 
@@ -76,6 +77,11 @@ public final class Restore {
         .withAccessPolicy(earlier.accessPolicy())
         .withLevels(earlier.levels().restored())
         .withBackupMillis(earlier.backupMillis());
+  }
+
+  /** Returns the map that a cluster begins with, after {@link #stage} unless the point is empty. */
+  public ClusterMap firstMap(String point) {
+    return point.isEmpty() ? firstMap : stagedMap;
   }
 
   /** Returns the point that this node proposes, as text; empty if it restores nothing. */
@@ -164,43 +170,41 @@ public final class Restore {
 
   private void stage(Repository repository, RestorePoint point) throws IOException {
     Backup backup = repository.backup(point.backup());
-    int shards = backup.manifest().getShardsCount();
-    if (shards != firstMap.placements().size()) {
-      throw new BackupException(
-          "the backup has %s shards; set cluster.shards to that, and empty node.dataDir"
-              .formatted(shards));
-    }
+    Layout layout = layout(backup);
+    ClusterMap empty =
+        ClusterMap.of(firstMap.replicas(), layout.count(), firstMap.members().values());
+    ClusterMap placed = empty.withPlacements(Placement.of(empty));
     List<Backup.Segment> segments = backup.logUntil(point.until());
-    Map<Integer, StagedReplica> replicas = new HashMap<>();
-    try {
-      for (int shard : IntStream.range(0, shards).filter(this::isHere).toArray()) {
-        Path files = ratis.stagingDirectory(shard + "." + point.backup().toEpochMilli());
-        download(repository, shard, backup.manifest().getShards(shard).getFilesList(), files);
-        replicas.put(shard, ratis.stage(shard, files));
+    try (StagedShards shards = ratis.stage(layout)) {
+      for (int shard = 0; shard < layout.count(); shard++) {
+        if (placed.isPlacedOn(shard, selfId)) {
+          Path files = ratis.stagingDirectory(shard + "." + point.backup().toEpochMilli());
+          download(repository, shard, backup.manifest().getShards(shard).getFilesList(), files);
+          shards.add(shard, files);
+        }
       }
       for (Backup.Segment segment : segments) {
         progress = "restoring the log, now at " + segment.until();
         for (StoredEntry entry : repository.get(point.backup(), segment).getEntriesList()) {
-          StagedReplica replica = replicas.get(entry.getShard());
-          if (replica != null) {
-            replica.apply(
-                new EncodedEntry(entry.getTerm(), entry.getIndex(), entry.getContent()),
-                point.until().toEpochMilli());
-          }
+          shards.apply(
+              entry.getShard(),
+              new EncodedEntry(entry.getTerm(), entry.getIndex(), entry.getContent()),
+              point.until().toEpochMilli());
         }
       }
-      for (StagedReplica replica : replicas.values()) {
-        replica.finish(earlier -> inherit(firstMap, earlier));
-      }
-    } finally {
-      for (StagedReplica replica : replicas.values()) {
-        replica.close();
-      }
+      stagedMap = placed.withShards(shards.layout());
+      shards.finish(earlier -> inherit(stagedMap, earlier));
     }
   }
 
-  private boolean isHere(int shard) {
-    return firstMap.isPlacedOn(shard, selfId);
+  private Layout layout(Backup backup) throws BackupException {
+    Layout layout = new Layout(backup.firstShards(), backup.manifest().getShardsCount());
+    if (layout.first() != firstMap.placements().size()) {
+      throw new BackupException(
+          "the backup's cluster began with %s shards; set cluster.shards to that, and empty node.dataDir"
+              .formatted(layout.first()));
+    }
+    return layout;
   }
 
   /** Keeps the files that an earlier attempt has completed. */

@@ -29,7 +29,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.Shards;
+import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.time.SystemScheduler;
 
@@ -626,7 +626,7 @@ final class CursorDeliveryTest {
   private CursorDelivery delivery(DeliveryConfig config, InstantSource clock) {
     var made =
         new CursorDelivery(
-            new Shards(List.of(shard)),
+            new FixedShards(List.of(shard)),
             Alone.FEEDS,
             config,
             clock,

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.Shards;
+import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.time.SystemScheduler;
 
@@ -71,7 +71,7 @@ final class DeliveryUnderLoadTest {
     try (var shard = new ReplicaOfOne(directory);
         var delivery =
             new CursorDelivery(
-                new Shards(List.of(shard)),
+                new FixedShards(List.of(shard)),
                 Alone.FEEDS,
                 config,
                 InstantSource.system(),

@@ -12,6 +12,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.CommitObserver;
@@ -21,6 +22,7 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.server.ReplicaOfOne;
@@ -87,7 +89,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
       own.add(replica);
       all.add(new ReplicatedShard(number, replica, replica.applied.reader(), replica, shared));
     }
-    shards = new Shards(all);
+    shards = new ReplicatedShards(Layout.of(all.size()), all::get);
     delivery =
         new CursorDelivery(
             shards,

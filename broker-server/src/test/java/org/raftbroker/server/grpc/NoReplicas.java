@@ -9,7 +9,7 @@ import org.raftbroker.raft.BackupSource;
 /** Answers as a node without replicas does. {@code BackupTest} has real ones. */
 final class NoReplicas implements BackupSource {
   @Override
-  public CompletableFuture<Checkpoint> checkpoint(int shard) {
+  public CompletableFuture<Checkpoint> checkpoint(int shard, int shards) {
     throw new BrokerException(Reason.REPLICA_UNAVAILABLE, "no replica");
   }
 
@@ -24,7 +24,7 @@ final class NoReplicas implements BackupSource {
   }
 
   @Override
-  public CompletableFuture<LogPage> log(String clusterId, int shard, long afterIndex) {
+  public CompletableFuture<LogPage> log(String clusterId, int shard, int shards, long afterIndex) {
     throw new BrokerException(Reason.REPLICA_UNAVAILABLE, "no replica");
   }
 }

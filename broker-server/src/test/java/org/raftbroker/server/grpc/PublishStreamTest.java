@@ -29,7 +29,7 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
-import org.raftbroker.raft.Shards;
+import org.raftbroker.server.FixedShards;
 
 /** Tests publish streams with a real client. */
 @Tag("integration")
@@ -379,7 +379,7 @@ final class PublishStreamTest {
   }
 
   private HeldShard shardOf(String subject) {
-    return (HeldShard) new Shards(held).of(new Subject(subject));
+    return (HeldShard) new FixedShards(held).of(new Subject(subject));
   }
 
   private ClientCallStreamObserver<PublishStreamRequest> open(

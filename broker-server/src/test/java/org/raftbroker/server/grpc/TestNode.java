@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.raftbroker.config.Address;
+import org.raftbroker.engine.LeaderOfOne;
 import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.queue.Leaders;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
@@ -34,6 +35,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.access.CurrentPolicy;
@@ -71,6 +73,7 @@ public final class TestNode implements AutoCloseable {
   public final PeerConnections peers;
   public final PeerService peerService;
   public final GrpcServer server;
+  private final LeaderOfOne unused;
   private final int port;
   private final ManagedChannel channel;
 
@@ -120,7 +123,7 @@ public final class TestNode implements AutoCloseable {
     Member self = members.stream().filter(m -> m.id().equals(id)).findFirst().orElseThrow();
     this.port = self.grpc().port();
     var membership = StaticMembership.of(self, members);
-    var shards = new Shards(replicas.stream().map(around).toList());
+    var shards = new FixedShards(replicas.stream().map(around).toList());
     this.peers = new PeerConnections(membership, CREDENTIALS, peerConfig, loops);
     this.delivery =
         new CursorDelivery(
@@ -132,10 +135,11 @@ public final class TestNode implements AutoCloseable {
             (messages, bytes) -> {});
     replicas.forEach(replica -> replica.listen(delivery));
     delivery.start();
+    unused = new LeaderOfOne(directory.resolve(id + "-unused"), 1 << 20);
     // Groups and patterns need replicated shards, so here only their requests are checked.
     var scheduler = new SystemScheduler(loops.next());
-    var dispatchers = new Dispatchers(List.of(), InstantSource.system(), scheduler, 1 << 20);
-    var matches = new Matches(List.of(), scheduler);
+    var dispatchers = new Dispatchers(unused.shards, InstantSource.system(), scheduler, 1 << 20);
+    var matches = new Matches(unused.shards, scheduler);
     var leaders = new Leaders(id, shards, dispatchers, peers, scheduler);
     var groups = new Groups(leaders, InstantSource.system());
     var patterns =
@@ -184,7 +188,8 @@ public final class TestNode implements AutoCloseable {
                 delivery,
                 () -> true,
                 List::of,
-                Activity::getDefaultInstance),
+                Activity::getDefaultInstance,
+                () -> 0),
             peerService,
             new ClusterService(BootstrapResponse::getDefaultInstance, map),
             CREDENTIALS,
@@ -238,6 +243,7 @@ public final class TestNode implements AutoCloseable {
       server.close(Duration.ofMillis(100));
       delivery.close();
       replicas.forEach(ReplicaOfOne::close);
+      unused.close();
       loops.close(Duration.ofSeconds(5));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -19,7 +19,7 @@ import org.raftbroker.engine.subscription.Lag;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.admin.DurationBucket;
 import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.raft.Shards;
+import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -159,7 +159,7 @@ class BrokerMetricsTest {
   @Test
   void eachShardShowsItsReplica() {
     metrics.watch(
-        new Shards(
+        new FixedShards(
             List.of(
                 new ScriptedShard(
                     new ReplicaStatus(
@@ -173,7 +173,8 @@ class BrokerMetricsTest {
                         4096,
                         3,
                         null,
-                        new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000))),
+                        new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000),
+                        false)),
                 new ScriptedShard(
                     new ReplicaStatus(
                         1,
@@ -186,7 +187,8 @@ class BrokerMetricsTest {
                         0,
                         0,
                         "damaged",
-                        ArchiveState.NONE)))));
+                        ArchiveState.NONE,
+                        false)))));
 
     assertThat(lines("broker_archive_backlog_messages{"))
         .containsExactly(
@@ -223,8 +225,19 @@ class BrokerMetricsTest {
     ScriptedShard shard =
         new ScriptedShard(
             new ReplicaStatus(
-                0, ReplicaStatus.Role.FOLLOWER, "n2", 1, 1, 1, -1, 0, 0, null, ArchiveState.NONE));
-    metrics.watch(new Shards(List.of(shard)));
+                0,
+                ReplicaStatus.Role.FOLLOWER,
+                "n2",
+                1,
+                1,
+                1,
+                -1,
+                0,
+                0,
+                null,
+                ArchiveState.NONE,
+                false));
+    metrics.watch(new FixedShards(List.of(shard)));
     int before = shard.asked();
 
     scrape();

@@ -24,8 +24,8 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.peer.GetGroupQuery;
 import org.raftbroker.proto.peer.GroupRequest;
 import org.raftbroker.raft.ReplicaStatus;
-import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
+import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.ArchiveState;
@@ -37,7 +37,7 @@ class MetricsPageTest {
 
   private static final ReplicaStatus FOLLOWER =
       new ReplicaStatus(
-          0, ReplicaStatus.Role.FOLLOWER, "n2", 1, 1, 1, -1, 0, 0, null, ArchiveState.NONE);
+          0, ReplicaStatus.Role.FOLLOWER, "n2", 1, 1, 1, -1, 0, 0, null, ArchiveState.NONE, false);
 
   private static final Address ANYWHERE = new Address("127.0.0.1", 1);
   private static final Member ALONE = new Member("n1", ANYWHERE, ANYWHERE, ANYWHERE);
@@ -47,8 +47,7 @@ class MetricsPageTest {
     String page = Files.readString(Path.of("../docs/operations.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
         LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
-        Dispatchers dispatchers =
-            new Dispatchers(List.of(leader.shard), leader, leader.timer, 1 << 20)) {
+        Dispatchers dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20)) {
       Group group =
           new Group("g", LogGroupSettings.getDefaultInstance(), 1, 1, 1, 1, 0, Progress.NONE);
       leader.shard.propose(new ReplaceGroup("g", Group.NO_REVISION, group)).join();
@@ -62,7 +61,7 @@ class MetricsPageTest {
           .join();
       metrics.watch(dispatchers);
       metrics.watchPatterns(() -> 0);
-      metrics.watch(new Shards(List.of(new ScriptedShard(FOLLOWER))));
+      metrics.watch(new FixedShards(List.of(new ScriptedShard(FOLLOWER))));
       metrics.watch(new ScriptedDelivery(1, new Lag(0, 0)));
       metrics.watch(StaticMembership.of(ALONE, List.of()));
       metrics.watch(Path.of("."), 1 << 20);

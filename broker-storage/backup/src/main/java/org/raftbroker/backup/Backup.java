@@ -25,6 +25,11 @@ public record Backup(Instant time, Manifest manifest, List<Segment> log) {
    */
   public record Segment(long number, Instant until) {}
 
+  /** Returns how many shards its cluster began with. */
+  public int firstShards() {
+    return manifest.getFirstShards() == 0 ? manifest.getShardsCount() : manifest.getFirstShards();
+  }
+
   /** Returns the latest moment that it restores. */
   public Instant until() {
     return until(time, log);

@@ -72,7 +72,22 @@ public final class PostgresCatalog implements Catalog {
         max_age_seconds = EXCLUDED.max_age_seconds,
         max_bytes = EXCLUDED.max_bytes,
         created_at = CASE WHEN EXCLUDED.deleted THEN known.created_at ELSE EXCLUDED.created_at END,
-        updated_at = EXCLUDED.updated_at""";
+        updated_at = EXCLUDED.updated_at
+      WHERE known.last_id <= EXCLUDED.last_id""";
+
+  /** A shard that a split has made continues the incarnation of the first shard it comes from. */
+  private static final String BEGIN_CHILD =
+      """
+      INSERT INTO shards (shard, incarnation, log_id, archived_index, backlog_messages)
+      SELECT ?, incarnation, log_id, -1, 0 FROM shards WHERE shard = ?
+      ON CONFLICT (shard) DO NOTHING""";
+
+  /** A recovery begins with the first shards again. This also stops the archivers of the others. */
+  private static final String END_CHILDREN =
+      """
+      UPDATE shards SET incarnation = ?, log_id = ?, archived_index = -1, archived_at = NULL,
+        backlog_messages = 0
+      WHERE shard % ? = ?""";
 
   /** A run may occur twice in one step, the second time longer. */
   private static final String UPSERT_RESERVED =
@@ -98,16 +113,19 @@ public final class PostgresCatalog implements Catalog {
 
   private final PostgresConfig config;
   private final CatalogDatabase database;
+  private final int firstShards;
 
   /**
    * Does not connect yet: the first call does, and later ones if that failed.
    *
    * @param clusterName the first node that connects claims the schema for its cluster; nodes of
    *     other clusters are refused
-   * @param shards the cluster's number of shards; never changes
+   * @param shards how many the cluster began with. Subjects are listed under these, also after
+   *     splits
    */
   public PostgresCatalog(PostgresConfig config, String clusterName, int shards) {
     this.config = config;
+    this.firstShards = shards;
     this.database = new CatalogDatabase(config, new CatalogSchema(config, clusterName, shards));
   }
 
@@ -145,6 +163,13 @@ public final class PostgresCatalog implements Catalog {
           if (begun == 0) {
             refuseIfTakenOver(shard, incarnation, newest(connection, shard));
           } else if (skippedIds > 0) {
+            Sql.update(
+                connection,
+                END_CHILDREN,
+                incarnation.number(),
+                incarnation.logId(),
+                firstShards,
+                shard);
             Sql.update(connection, KEEP_SKIPPED, skippedIds, shard);
             Sql.update(connection, SKIP, skippedIds, skippedIds, shard);
           }
@@ -160,12 +185,16 @@ public final class PostgresCatalog implements Catalog {
    * after the other. If two steps wait for the lock, the second one checks its condition again, on
    * the row that the first has committed. So only a step that goes further than all before it
    * writes, and its values are absolute and cover what the others wrote. Each subject belongs to
-   * one shard, so no other transaction touches its row, and no deadlock is possible.
+   * one shard, so no other transaction touches its row, except for a step from before a split. That
+   * cannot replace the row of a later message.
    */
   @Override
   public void record(ArchiveStep step) {
     database.call(
         connection -> {
+          if (step.shard() >= firstShards) {
+            Sql.update(connection, BEGIN_CHILD, step.shard(), step.shard() % firstShards);
+          }
           if (advance(connection, step)) {
             for (int from = 0; from < step.subjects().size(); from += MAX_ROWS) {
               upsertSubjects(connection, step, page(step.subjects(), from));
@@ -237,13 +266,13 @@ public final class PostgresCatalog implements Catalog {
         .orElse(Incarnation.NONE);
   }
 
-  private static void upsertSubjects(
+  private void upsertSubjects(
       Connection connection, ArchiveStep step, List<ArchivedSubject> subjects) throws SQLException {
     List<SubjectSettings> settings = subjects.stream().map(ArchivedSubject::settings).toList();
     Sql.update(
         connection,
         UPSERT_SUBJECTS,
-        step.shard(),
+        step.shard() % firstShards,
         time(step.atMillis()),
         texts(subjects, subject -> subject.subject().name()),
         numbers(subjects, ArchivedSubject::lastId),

@@ -151,9 +151,13 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /** Returns the first rows of a range, converted by {@code as}. */
+  /** Returns the first rows of a range, converted by {@code as}, which skips some with null. */
   <T> List<T> list(
-      ColumnFamilyHandle family, byte[] from, byte[] end, int limit, Function<Row, T> as) {
+      ColumnFamilyHandle family,
+      byte[] from,
+      byte[] end,
+      int limit,
+      Function<Row, @Nullable T> as) {
     List<T> found = new ArrayList<>();
     if (limit > 0) {
       scan(
@@ -161,7 +165,10 @@ final class Database implements AutoCloseable {
           from,
           end,
           row -> {
-            found.add(as.apply(row));
+            T item = as.apply(row);
+            if (item != null) {
+              found.add(item);
+            }
             return found.size() < limit;
           });
     }
@@ -254,6 +261,12 @@ final class Database implements AutoCloseable {
         });
   }
 
+  /** Returns how much is only in memory. */
+  long bufferedBytes() {
+    return whileOpen(
+        "measure", () -> db.getAggregatedLongProperty("rocksdb.cur-size-all-mem-tables"));
+  }
+
   /** Writes what is in memory to files, and waits for that. */
   void flush() {
     whileOpen(
@@ -293,6 +306,23 @@ final class Database implements AutoCloseable {
           db.setOptions(
               messages,
               MutableColumnFamilyOptions.builder().setDisableAutoCompactions(paused).build());
+          return true;
+        });
+  }
+
+  /** Changes the size of the next write buffers, and of the blocks that they consist of. */
+  void resizeBuffers(long bufferBytes, long blockBytes) {
+    whileOpen(
+        "configure",
+        () -> {
+          for (ColumnFamilyHandle family : families) {
+            db.setOptions(
+                family,
+                MutableColumnFamilyOptions.builder()
+                    .setWriteBufferSize(bufferBytes)
+                    .setArenaBlockSize(blockBytes)
+                    .build());
+          }
           return true;
         });
   }

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.GroupChanges.CursorKey;
@@ -48,7 +49,7 @@ final class DeltaRows {
   private final Database db;
   private final byte rowTag;
   private final byte deltaTag;
-  private final long maxBytes;
+  private final LongSupplier maxBytes;
   private final Observer observer;
   private final Map<CursorKey, Recent> recent = new ConcurrentHashMap<>();
 
@@ -77,7 +78,7 @@ final class DeltaRows {
   /**
    * @param maxBytes heap for the values of the deltas; those of the last one may exceed it
    */
-  DeltaRows(Database db, byte rowTag, byte deltaTag, long maxBytes, Observer observer) {
+  DeltaRows(Database db, byte rowTag, byte deltaTag, LongSupplier maxBytes, Observer observer) {
     this.db = db;
     this.rowTag = rowTag;
     this.deltaTag = deltaTag;
@@ -119,7 +120,7 @@ final class DeltaRows {
       return () -> {};
     }
     // No delta may outlive an epoch: its values would come back when the store is opened.
-    int retired = retire(batch, endedEpochs.isEmpty() ? bytes - maxBytes : bytes);
+    int retired = retire(batch, endedEpochs.isEmpty() ? bytes - maxBytes.getAsLong() : bytes);
     for (long epoch : endedEpochs) {
       batch.deleteRange(Rows.numbers(rowTag, epoch), Rows.after(rowTag, epoch));
     }

@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.PatternIndex;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -124,7 +125,8 @@ final class GroupRows {
     return row == null ? null : StoredMessage.ofFrame(subject, row.value());
   }
 
-  List<Failure> failures(Group group, String afterSubject, long afterId, int limit) {
+  List<Failure> failures(
+      Group group, String afterSubject, long afterId, int limit, HashRange range) {
     return db.list(
         db.rows,
         messageKey(Rows.REASON, group.epoch(), afterSubject, afterId + 1),
@@ -132,10 +134,13 @@ final class GroupRows {
         limit,
         row -> {
           int idAt = row.key().length - Long.BYTES;
-          return new Failure(
-              Subject.accepted(Rows.text(Arrays.copyOf(row.key(), idAt - 1), 1)),
-              ByteBuffer.wrap(row.key()).getLong(idAt),
-              new String(row.value(), StandardCharsets.UTF_8));
+          Subject subject = Subject.accepted(Rows.text(Arrays.copyOf(row.key(), idAt - 1), 1));
+          return range.contains(subject)
+              ? new Failure(
+                  subject,
+                  ByteBuffer.wrap(row.key()).getLong(idAt),
+                  new String(row.value(), StandardCharsets.UTF_8))
+              : null;
         });
   }
 
@@ -157,13 +162,17 @@ final class GroupRows {
             .build();
   }
 
-  List<LogDeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit) {
+  List<LogDeadLetter> deadLetters(
+      Group group, String afterSubject, long afterId, int limit, HashRange range) {
     return db.list(
         db.rows,
         messageKey(Rows.DEAD_LETTER, group.id(), afterSubject, afterId + 1),
         Rows.after(Rows.DEAD_LETTER, group.id()),
         limit,
-        row -> parse(LogDeadLetter.parser(), row.value()));
+        row -> {
+          LogDeadLetter letter = parse(LogDeadLetter.parser(), row.value());
+          return range.contains(Subject.accepted(letter.getSubject())) ? letter : null;
+        });
   }
 
   void write(WriteBatch batch, GroupChanges changes) throws RocksDBException {

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
@@ -38,7 +39,7 @@ final class Journal {
   private static final int KEY_BYTES = 17;
 
   private final Database db;
-  private final long halfBytes;
+  private final LongSupplier maxBytes;
 
   // The journal is complete from here on.
   private volatile JournalPosition horizon;
@@ -50,9 +51,9 @@ final class Journal {
   /**
    * @param end after the store's last message; a store without a journal begins one there
    */
-  Journal(Database db, long maxBytes, JournalPosition end) {
+  Journal(Database db, LongSupplier maxBytes, JournalPosition end) {
     this.db = db;
-    this.halfBytes = maxBytes / 2;
+    this.maxBytes = maxBytes;
     byte[] row = db.get(Rows.numbers(Rows.HORIZON));
     ByteBuffer in = row == null ? null : ByteBuffer.wrap(row);
     this.horizon = in == null ? end : new JournalPosition(in.getLong(), in.getLong(), 0);
@@ -73,7 +74,7 @@ final class Journal {
     } else if (changes.messages().isEmpty()) {
       return;
     }
-    if (newerBytes >= halfBytes) {
+    if (newerBytes >= maxBytes.getAsLong() / 2) {
       horizon = middle; // before the rows disappear
       batch.deleteRange(Rows.numbers(Rows.JOURNAL), key(middle));
       middle = here;

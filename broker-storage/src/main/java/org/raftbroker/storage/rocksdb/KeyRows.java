@@ -5,6 +5,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.KeyState;
@@ -34,7 +35,7 @@ final class KeyRows {
   private static final int KEY_BYTES = 25;
 
   private final RocksShardStore store;
-  private final long maxBytes;
+  private final LongSupplier maxBytes;
 
   // A key that is looked up is mostly written next, and then its neighbour is looked up.
   private final Map<Name, KeyRow> recent = new HashMap<>();
@@ -54,7 +55,7 @@ final class KeyRows {
   /**
    * @param maxBytes heap for recently used rows
    */
-  KeyRows(RocksShardStore store, long maxBytes) {
+  KeyRows(RocksShardStore store, LongSupplier maxBytes) {
     this.store = store;
     this.maxBytes = maxBytes;
   }
@@ -120,7 +121,7 @@ final class KeyRows {
             new byte[0]);
       }
     }
-    if (recentBytes > maxBytes) {
+    if (recentBytes > maxBytes.getAsLong()) {
       forgetRecent(); // rows in use are read again
     }
   }

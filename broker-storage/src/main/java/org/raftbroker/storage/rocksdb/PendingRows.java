@@ -8,8 +8,10 @@ import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Pending;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
@@ -28,7 +30,7 @@ final class PendingRows {
   /**
    * @param maxBytes heap for the entries of the deltas
    */
-  PendingRows(Database db, long maxBytes) {
+  PendingRows(Database db, LongSupplier maxBytes) {
     this.db = db;
     this.bySubject = new DeltaRows(db, Rows.PENDING, Rows.PENDING_DELTA, maxBytes, new ByTime());
   }
@@ -38,11 +40,11 @@ final class PendingRows {
   }
 
   /** Does what {@code ShardReader.pending} does. */
-  List<Pending> list(Pending from, int limit) {
+  List<Pending> list(Pending from, int limit, HashRange range) {
     // Memory first: an entry leaves it only after its row is written.
     NavigableSet<Pending> found = new TreeSet<>();
     for (Pending each : recent.subSet(from, Pending.start(from.epoch(), from.bucket() + 1))) {
-      if (found.add(each) && found.size() == limit) {
+      if (range.contains(each.subject()) && found.add(each) && found.size() == limit) {
         break;
       }
     }
@@ -53,7 +55,8 @@ final class PendingRows {
         Rows.after(Rows.DUE, from.epoch(), from.bucket()),
         row -> {
           Subject subject = Subject.accepted(Rows.text(row.key(), 3));
-          if (!bySubject.isRecent(new CursorKey(from.epoch(), subject))) {
+          if (range.contains(subject)
+              && !bySubject.isRecent(new CursorKey(from.epoch(), subject))) {
             found.add(new Pending(from.epoch(), from.bucket(), Rows.number(row.key(), 2), subject));
             rows[0]++;
           }

@@ -2,6 +2,7 @@ package org.raftbroker.storage.rocksdb;
 
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.BacklogRange;
@@ -15,13 +16,13 @@ final class RecentSubjects {
   /** Heap bytes of a state, its subject and its place in the map, without the name. */
   private static final int STATE_BYTES = 350;
 
-  private final long maxBytes;
+  private final LongSupplier maxBytes;
   private final Map<Subject, SubjectState> states = new ConcurrentHashMap<>();
 
   // Only touched on the apply thread.
   private long bytes;
 
-  RecentSubjects(long maxBytes) {
+  RecentSubjects(LongSupplier maxBytes) {
     this.maxBytes = maxBytes;
   }
 
@@ -33,7 +34,7 @@ final class RecentSubjects {
   void putAll(Map<Subject, SubjectState> changed) {
     changed.forEach(
         (subject, state) -> {
-          if (bytes > maxBytes) {
+          if (bytes > maxBytes.getAsLong()) {
             // States in use come back with their next change.
             states.clear();
             bytes = 0;

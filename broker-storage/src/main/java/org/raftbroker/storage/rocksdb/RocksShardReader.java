@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -29,6 +30,7 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.AgingSubject;
 import org.raftbroker.storage.ShardReader.Failure;
 import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.Database.Row;
@@ -101,8 +103,10 @@ class RocksShardReader implements ShardReader {
         limit,
         row -> {
           Subject subject = Subject.accepted(Rows.text(row.key(), 0));
-          return new KnownSubject(
-              subject, store.subjectRows.complete(subject, row.value()), settings(subject));
+          return range().contains(subject)
+              ? new KnownSubject(
+                  subject, store.subjectRows.complete(subject, row.value()), settings(subject))
+              : null;
         });
   }
 
@@ -121,17 +125,24 @@ class RocksShardReader implements ShardReader {
   /** Lists rows that a subject's number identifies. The subject may be forgotten meanwhile. */
   private <T> List<T> named(
       byte tag, long fromNumber, int limit, BiFunction<Subject, Row, @Nullable T> as) {
-    List<T> found = new ArrayList<>();
-    for (Row row :
-        store.db.list(
-            store.db.rows, Rows.numbers(tag, fromNumber), Rows.after(tag), limit, row -> row)) {
-      Subject subject = store.nameIfKnown(Rows.number(row.key(), 0));
-      T item = subject == null ? null : as.apply(subject, row);
-      if (item != null) {
-        found.add(item);
-      }
-    }
-    return found;
+    return store.db.list(
+        store.db.rows,
+        Rows.numbers(tag, fromNumber),
+        Rows.after(tag),
+        limit,
+        row -> {
+          Subject subject = store.nameIfKnown(Rows.number(row.key(), 0));
+          return subject == null || !range().contains(subject) ? null : as.apply(subject, row);
+        });
+  }
+
+  private HashRange range() {
+    return store.split.range();
+  }
+
+  @Override
+  public SplitState split() {
+    return store.split;
   }
 
   @Override
@@ -324,7 +335,7 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public List<Pending> pending(Pending from, int limit) {
-    return store.pending.list(from, limit);
+    return store.pending.list(from, limit, range());
   }
 
   @Override
@@ -339,7 +350,7 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public List<Failure> failures(Group group, String afterSubject, long afterId, int limit) {
-    return store.groups.failures(group, afterSubject, afterId, limit);
+    return store.groups.failures(group, afterSubject, afterId, limit, range());
   }
 
   @Override
@@ -360,7 +371,7 @@ class RocksShardReader implements ShardReader {
   @Override
   public List<LogDeadLetter> deadLetters(
       Group group, String afterSubject, long afterId, int limit) {
-    return store.groups.deadLetters(group, afterSubject, afterId, limit);
+    return store.groups.deadLetters(group, afterSubject, afterId, limit, range());
   }
 
   @Override

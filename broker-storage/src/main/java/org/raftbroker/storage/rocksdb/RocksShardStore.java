@@ -23,6 +23,7 @@ import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.Database.Row;
@@ -75,27 +76,28 @@ public final class RocksShardStore implements AutoCloseable {
   volatile Position position;
   volatile VersionedMap clusterMap;
   volatile Retention retention;
+  volatile SplitState split;
+  private StoreBudget budget;
   private volatile long subjectCount;
   private boolean failed;
 
-  /**
-   * @param subjectBytes heap for the states of subjects, and as much for their settings;
-   *     idempotency keys, cursors and pending work each get a sixteenth more
-   * @param journalBytes most bytes of the journal
-   */
-  RocksShardStore(Database db, long subjectBytes, long journalBytes) {
-    this.subjects = new RecentSubjects(subjectBytes);
-    this.subjectRows = new SubjectRows(db, subjects);
-    this.settings = new SettingsRows(subjectRows, subjectBytes);
-    this.keys = new KeyRows(this, subjectBytes / 16);
+  RocksShardStore(Database db, StoreBudget unsplit) {
     this.db = db;
+    this.budget = unsplit;
+    this.subjects = new RecentSubjects(() -> budget.subjectBytes());
+    this.subjectRows = new SubjectRows(db, subjects);
+    this.settings = new SettingsRows(subjectRows, () -> budget.subjectBytes());
+    this.keys = new KeyRows(this, () -> budget.cacheBytes());
     byte[] value = db.get(Rows.numbers(Rows.POSITION));
     this.position = value == null ? Position.START : Position.of(value);
+    byte[] lastSplit = db.get(Rows.numbers(Rows.SPLIT));
+    this.split = lastSplit == null ? SplitState.NONE : Rows.split(lastSplit);
     this.groups = new GroupRows(db);
     this.garbage = new Garbage(db);
     this.cursors =
-        new DeltaRows(db, Rows.CURSOR, Rows.DELTA, subjectBytes / 16, new DeltaRows.Observer() {});
-    this.pending = new PendingRows(db, subjectBytes / 16);
+        new DeltaRows(
+            db, Rows.CURSOR, Rows.DELTA, () -> budget.cacheBytes(), new DeltaRows.Observer() {});
+    this.pending = new PendingRows(db, () -> budget.cacheBytes());
     byte[] policies = db.get(Rows.numbers(Rows.RETENTION));
     this.retention =
         policies == null
@@ -104,13 +106,22 @@ public final class RocksShardStore implements AutoCloseable {
     this.journal =
         new Journal(
             db,
-            journalBytes,
+            () -> budget.journalBytes(),
             position.lastSubjectNumber() == 0 ? JournalPosition.at(0) : position.journalEnd());
     byte[] map = db.get(Rows.numbers(Rows.CLUSTER_MAP));
     this.clusterMap = map == null ? VersionedMap.NONE : Rows.clusterMap(map);
     this.subjectCount = position.subjects();
+    fitBudget();
     loadOrigins();
     loadSettings();
+  }
+
+  private void fitBudget() {
+    StoreBudget now = budget.of(split.range());
+    if (!now.equals(budget)) {
+      budget = now;
+      db.resizeBuffers(now.writeBufferBytes(), now.blockBytes());
+    }
   }
 
   /** Returns the state that the next entry finds. */
@@ -144,6 +155,8 @@ public final class RocksShardStore implements AutoCloseable {
     // Before the messages leave the store: a reader that misses a message must learn that it is
     // archived. Everything else in a subject's new state becomes visible after the write.
     changes.archived().forEach(subjects::archived);
+    // A reader that sees the entry must also see that it has split the shard.
+    split = Objects.requireNonNullElse(changes.split(), split);
     db.whileOpen(
         "write",
         () -> {
@@ -161,6 +174,9 @@ public final class RocksShardStore implements AutoCloseable {
     VersionedMap replaced = changes.clusterMap();
     if (replaced != null) {
       clusterMap = replaced;
+    }
+    if (changes.split() != null) {
+      fitBudget();
     }
   }
 
@@ -221,6 +237,10 @@ public final class RocksShardStore implements AutoCloseable {
       VersionedMap replaced = changes.clusterMap();
       if (replaced != null) {
         batch.put(Rows.numbers(Rows.CLUSTER_MAP), Rows.clusterMapValue(replaced));
+      }
+      SplitState nextSplit = changes.split();
+      if (nextSplit != null) {
+        batch.put(Rows.numbers(Rows.SPLIT), Rows.splitValue(nextSplit));
       }
       dropArchived(batch, changes.archived());
       putRetention(batch, changes);
@@ -329,7 +349,7 @@ public final class RocksShardStore implements AutoCloseable {
           Rows.value(mark.publishedBytes()));
     }
     for (Changes.RemovedRange run : kept.removed()) {
-      remove(batch, run, Objects.requireNonNull(changes.subjects().get(run.subject())));
+      remove(batch, run, Objects.requireNonNull(changes.subjects().get(run.subject())), kept);
     }
     if (kept.policies() != null) {
       batch.put(Rows.numbers(Rows.RETENTION), kept.policies().toProto().toByteArray());
@@ -377,7 +397,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  private void remove(WriteBatch batch, Changes.RemovedRange run, SubjectState state)
+  private void remove(
+      WriteBatch batch, Changes.RemovedRange run, SubjectState state, Changes.Kept kept)
       throws RocksDBException {
     if (run.messages() >= MIN_RANGE_MESSAGES) {
       deleteMessages(batch, run.subjectNumber(), run.fromId(), run.toId());
@@ -388,7 +409,9 @@ public final class RocksShardStore implements AutoCloseable {
     } else if (run.messages() > 0) {
       deleteEach(batch, db.messages, Rows.MESSAGE, run);
     }
-    if (run.bytes() >= MIN_RANGE_MARKED_BYTES) {
+    // The marks of a pruned subject also cover what is in the archive.
+    boolean isWhole = kept.forgotten().contains(run.subject());
+    if ((isWhole ? state.kept().publishedBytes() : run.bytes()) >= MIN_RANGE_MARKED_BYTES) {
       batch.deleteRange(
           Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.fromId()),
           Rows.numbers(Rows.SIZE_MARK, run.subjectNumber(), run.toId() + 1));
@@ -487,6 +510,13 @@ public final class RocksShardStore implements AutoCloseable {
    */
   public boolean compact(boolean urgent, long roomBytes) {
     return garbage.compact(urgent, roomBytes);
+  }
+
+  /** Writes the buffers to files unless they are nearly empty, so that a checkpoint is quick. */
+  public void flushIfWorthwhile() {
+    if (db.bufferedBytes() >= StoreBudget.MIN_WRITE_BUFFER_BYTES) {
+      db.flush();
+    }
   }
 
   /** Returns whether a file could not be written; the store must then be opened again. */

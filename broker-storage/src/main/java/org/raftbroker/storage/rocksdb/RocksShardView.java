@@ -7,7 +7,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.KeyState;
@@ -32,6 +35,22 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   @Override
   public long lastSubjectNumber() {
     return store.position.lastSubjectNumber();
+  }
+
+  @Override
+  public List<Subject> allSubjects(String afterName, int limit) {
+    return store.db.list(
+        store.db.rows,
+        Rows.subjectKey(afterName + '\0'),
+        Rows.after(Rows.SUBJECT),
+        limit,
+        row -> Subject.accepted(Rows.text(row.key(), 0)));
+  }
+
+  @Override
+  public List<LogDeadLetter> allDeadLetters(
+      Group group, String afterSubject, long afterId, int limit) {
+    return store.groups.deadLetters(group, afterSubject, afterId, limit, HashRange.ALL);
   }
 
   @Override

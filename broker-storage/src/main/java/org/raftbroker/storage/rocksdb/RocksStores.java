@@ -46,7 +46,6 @@ public final class RocksStores implements AutoCloseable {
   /** Files of a checkpoint that must be copied, because the store changes or replaces them. */
   private static final Pattern COPIED = Pattern.compile("CURRENT|(MANIFEST|OPTIONS)-\\d+");
 
-  private static final long MIN_WRITE_BUFFER_BYTES = 4L << 20;
   private static final long MAX_FILE_BYTES = 64L << 20;
   private static final long MAX_BYTES_PER_SECOND = 1L << 40;
 
@@ -67,11 +66,6 @@ public final class RocksStores implements AutoCloseable {
   private static final int BACKGROUND_THREADS =
       Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8));
 
-  private static final long FAMILIES = 2;
-
-  /** How many blocks of memory fill a write buffer, at least. */
-  private static final long BLOCKS = 8;
-
   /** Share of the block cache for indexes and filters, needed more often than messages. */
   private static final double INDEX_SHARE = 0.25;
 
@@ -83,9 +77,7 @@ public final class RocksStores implements AutoCloseable {
   private final DBOptions options;
   private final ColumnFamilyOptions messageOptions;
   private final ColumnFamilyOptions rowOptions;
-  private final long subjectBytes;
-
-  private final long journalBytes;
+  private final StoreBudget budget;
 
   /** Creates what stores on a large disk share. */
   public RocksStores(StoreConfig config, int shards) {
@@ -100,12 +92,16 @@ public final class RocksStores implements AutoCloseable {
    *     than a gigabyte makes buffers and files smaller, and writing slower
    */
   public RocksStores(StoreConfig config, int shards, long journalBytes, long mergeBytes) {
-    this.journalBytes = Math.min(journalBytes, Journal.DEFAULT_BYTES);
+
     long bufferBytes =
-        Math.min(config.writeBufferBytes(), Math.max(2 * MIN_WRITE_BUFFER_BYTES, mergeBytes / 4));
+        Math.min(
+            config.writeBufferBytes(),
+            Math.max(2 * StoreBudget.MIN_WRITE_BUFFER_BYTES, mergeBytes / 4));
     RocksDB.loadLibrary();
-    // An eighth of the heap for all stores together.
-    subjectBytes = Runtime.getRuntime().maxMemory() / 8 / shards;
+    long heapBytes = Runtime.getRuntime().maxMemory() / 8;
+    budget =
+        new StoreBudget(
+            shards, heapBytes, bufferBytes, Math.min(journalBytes, Journal.DEFAULT_BYTES));
     blockCache = new LRUCache(config.blockCacheBytes(), -1, false, INDEX_SHARE);
     // Not charged to the block cache: under load, the memtables would evict every block.
     writeBufferAccount = new LRUCache(bufferBytes);
@@ -130,16 +126,13 @@ public final class RocksStores implements AutoCloseable {
             .setMaxLogFileSize(1 << 20)
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
             .setStatsDumpPeriodSec(0);
-    long writeBufferBytes = Math.max(MIN_WRITE_BUFFER_BYTES, bufferBytes / (2L * shards));
-    // A buffer takes its memory block by block. If the first blocks of all stores filled the shared
-    // memory, every write would have to flush, and nothing else would progress.
-    long blockBytes = bufferBytes / (BLOCKS * FAMILIES * shards);
+    long writeBufferBytes = budget.writeBufferBytes();
     // New files are merged with a level of twice their size.
     int mergedFiles = (int) Math.max(2, Math.min(mergeBytes / 3 / writeBufferBytes, MERGED_FILES));
     messageOptions =
         ColumnFamilyOptions.getColumnFamilyOptionsFromProps(inRows())
             .setWriteBufferSize(writeBufferBytes)
-            .setArenaBlockSize(Math.min(writeBufferBytes / BLOCKS, blockBytes))
+            .setArenaBlockSize(budget.blockBytes())
             .setMaxWriteBufferNumber(3)
             .setLevel0FileNumCompactionTrigger(mergedFiles)
             .setLevel0SlowdownWritesTrigger(2 * mergedFiles)
@@ -238,7 +231,7 @@ public final class RocksStores implements AutoCloseable {
               families);
       Database database = new Database(db, families, directory);
       try {
-        return new RocksShardStore(database, subjectBytes, journalBytes);
+        return new RocksShardStore(database, budget);
       } catch (RuntimeException | Error e) {
         database.close(); // or the directory would stay locked by this process
         throw e;

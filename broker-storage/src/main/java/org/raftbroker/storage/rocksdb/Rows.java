@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveState;
@@ -17,6 +18,7 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardView.ExpiringKeys;
+import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Archived;
 import org.raftbroker.storage.SubjectState.Head;
@@ -62,6 +64,7 @@ import org.raftbroker.storage.VersionedMap;
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               its body and headers
  * p                                    retention policies, and the floors of forgotten subjects
+ * h                                    the last split: shard, modulus, log index, confirmed, how far it is pruned
  * Z                                    what is deleted but not compacted yet: {@link Garbage}
  * </pre>
  */
@@ -98,6 +101,7 @@ final class Rows {
   static final byte RESENT = 'r';
   static final byte RETENTION = 'p';
   static final byte GARBAGE = 'Z';
+  static final byte SPLIT = 'h';
 
   private Rows() {}
 
@@ -109,6 +113,35 @@ final class Rows {
   static VersionedMap clusterMap(byte[] value) {
     ByteBuffer in = ByteBuffer.wrap(value);
     return new VersionedMap(in.getLong(), in.slice());
+  }
+
+  static byte[] splitValue(SplitState split) {
+    SplitState.Pruned pruned = split.pruned();
+    byte[] names =
+        (pruned == null ? "" : pruned.group() + '\0' + pruned.subject())
+            .getBytes(StandardCharsets.UTF_8);
+    return ByteBuffer.allocate(25 + names.length)
+        .putInt(split.range().number())
+        .putInt(split.range().modulus())
+        .putLong(split.logIndex())
+        .put((byte) (split.isConfirmed() ? 1 : 0))
+        .putLong(pruned == null ? 0 : pruned.id())
+        .put(names)
+        .array();
+  }
+
+  static SplitState split(byte[] value) {
+    ByteBuffer in = ByteBuffer.wrap(value);
+    HashRange range = new HashRange(in.getInt(), in.getInt());
+    long logIndex = in.getLong();
+    boolean isConfirmed = in.get() != 0;
+    long id = in.getLong();
+    String[] names = StandardCharsets.UTF_8.decode(in).toString().split("\0", 2);
+    return new SplitState(
+        range,
+        logIndex,
+        isConfirmed,
+        names.length == 2 ? new SplitState.Pruned(names[0], names[1], id) : null);
   }
 
   /**

@@ -3,6 +3,7 @@ package org.raftbroker.storage.rocksdb;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.SubjectState;
@@ -16,7 +17,7 @@ final class SettingsRows {
   private static final int SETTINGS_BYTES = 200;
 
   private final SubjectRows subjects;
-  private final long maxBytes;
+  private final LongSupplier maxBytes;
   private final Map<Subject, SubjectSettings> known = new ConcurrentHashMap<>();
 
   // Whether some settings, and some with a largest body, did not fit since the store was opened.
@@ -29,7 +30,7 @@ final class SettingsRows {
   /**
    * @param maxBytes heap for settings
    */
-  SettingsRows(SubjectRows subjects, long maxBytes) {
+  SettingsRows(SubjectRows subjects, LongSupplier maxBytes) {
     this.subjects = subjects;
     this.maxBytes = maxBytes;
   }
@@ -60,7 +61,7 @@ final class SettingsRows {
     int taken = SETTINGS_BYTES + subject.name().length();
     if (settings.equals(SubjectSettings.DEFAULT)) {
       bytes -= known.remove(subject) == null ? 0 : taken;
-    } else if (known.containsKey(subject) || bytes + taken <= maxBytes) {
+    } else if (known.containsKey(subject) || bytes + taken <= maxBytes.getAsLong()) {
       bytes += known.put(subject, settings) == null ? taken : 0;
     } else {
       lacksSettings = true;

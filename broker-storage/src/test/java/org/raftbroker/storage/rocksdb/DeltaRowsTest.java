@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.group.Pending;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
@@ -89,7 +90,7 @@ final class DeltaRowsTest {
   void pendingWorkIsListedByTimeWhereverItsEntriesAre(long maxBytes) throws RocksDBException {
     Random random = new Random(maxBytes);
     Map<CursorKey, Pending> expected = new HashMap<>();
-    PendingRows rows = new PendingRows(store.db, maxBytes);
+    PendingRows rows = new PendingRows(store.db, () -> maxBytes);
     for (int entry = 0; entry < 1_000; entry++) {
       Map<CursorKey, Optional<Pending>> changed = new HashMap<>();
       for (int i = random.nextInt(6); i > 0; i--) {
@@ -108,12 +109,12 @@ final class DeltaRowsTest {
       }
       changed.forEach((key, after) -> expected.compute(key, (same, before) -> after.orElse(null)));
       expected.keySet().removeIf(key -> ended.contains(key.epoch()));
-      rows = random.nextInt(10) == 0 ? new PendingRows(store.db, maxBytes) : rows;
+      rows = random.nextInt(10) == 0 ? new PendingRows(store.db, () -> maxBytes) : rows;
 
       Pending from =
           new Pending(
               random.nextInt(EPOCHS), random.nextInt(2), random.nextInt(4), new Subject("s1"));
-      assertThat(rows.list(from, 5))
+      assertThat(rows.list(from, 5, HashRange.ALL))
           .isEqualTo(
               expected.values().stream()
                   .filter(
@@ -128,7 +129,8 @@ final class DeltaRowsTest {
   }
 
   private DeltaRows open(long maxBytes) {
-    return new DeltaRows(store.db, Rows.CURSOR, Rows.DELTA, maxBytes, new DeltaRows.Observer() {});
+    return new DeltaRows(
+        store.db, Rows.CURSOR, Rows.DELTA, () -> maxBytes, new DeltaRows.Observer() {});
   }
 
   /** Writes numbers; 0 deletes a value. */

@@ -158,7 +158,8 @@ final class EntryWriter {
             archived,
             Changes.Kept.NONE,
             null,
-            GroupChanges.NONE));
+            GroupChanges.NONE,
+            null));
     return messages.stream().map(StoredMessage::id).toList();
   }
 

@@ -24,7 +24,7 @@ class RecentSubjectsTest {
    * once.
    */
   private static long remembered(int nameBytes) {
-    RecentSubjects recent = new RecentSubjects(1 << 20);
+    RecentSubjects recent = new RecentSubjects(() -> 1 << 20);
     long most = 0;
     for (int i = 0; i < 5_000; i++) {
       recent.putAll(Map.of(subject(i, nameBytes), SubjectState.first(i + 1, 1)));

@@ -97,7 +97,7 @@ final class RocksShardStoreTest {
 
   @Test
   void theDiskAloneGivesTheStateOfASubjectAfterEveryEntry() {
-    SubjectRows disk = new SubjectRows(store.db, new RecentSubjects(0));
+    SubjectRows disk = new SubjectRows(store.db, new RecentSubjects(() -> 0));
     Random random = new Random(1);
     int lagging = 0;
     for (int time = 1; time <= 3000; time++) {

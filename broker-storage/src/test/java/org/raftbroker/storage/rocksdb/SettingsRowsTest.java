@@ -21,7 +21,7 @@ final class SettingsRowsTest {
       throws RocksDBException {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         RocksShardStore store = stores.open(directory)) {
-      SettingsRows rows = new SettingsRows(store.subjectRows, 300);
+      SettingsRows rows = new SettingsRows(store.subjectRows, () -> 300);
 
       Subject first = write(store, rows, 1, SMALL_BODIES);
       Subject second = write(store, rows, 2, FEW_MESSAGES);

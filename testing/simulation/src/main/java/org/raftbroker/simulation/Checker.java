@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
@@ -18,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
@@ -62,6 +64,8 @@ final class Checker {
   private final Map<List<String>, Set<Long>> deadLetters = new HashMap<>();
   // By group and shard, while it is paused.
   private final Map<List<Object>, Pause> pauses = new HashMap<>();
+  // By process and subject.
+  private final Map<List<Object>, NavigableMap<Long, Long>> idsByCall = new HashMap<>();
   private long latestMillis;
   private boolean clocksWereWrong;
 
@@ -136,10 +140,15 @@ final class Checker {
     clocksWereWrong |= millis != world.millis();
   }
 
-  void committed(int shard, Changes changes) {
+  /**
+   * Records an entry of a store with these subjects; what it does to foreign ones means nothing.
+   */
+  void committed(int shard, HashRange range, Changes changes) {
     world.trace("shard", shard, "commits", changes.logIndex());
     for (StoredMessage message : changes.messages()) {
       world.trace("  message", message.subject(), message.id());
+      Violation.unless(
+          range.contains(message.subject()), "a message is in the wrong shard", message.subject());
       Violation.unless(
           bodies.add(body(message)), "a publish is applied twice", message.subject(), message.id());
       Violation.unless(
@@ -158,6 +167,9 @@ final class Checker {
         .deadLetters()
         .forEach(
             (key, letter) -> {
+              if (!range.contains(key.subject())) {
+                return;
+              }
               Job job =
                   new Job(
                       requireNonNull(groupNames.get(key.groupId())),
@@ -176,7 +188,9 @@ final class Checker {
             each.message());
       }
     }
-    changes.subjects().forEach((subject, state) -> keptFrom(subject, state.firstId()));
+    changes.subjects().entrySet().stream()
+        .filter(changed -> range.contains(changed.getKey()))
+        .forEach(changed -> keptFrom(changed.getKey(), changed.getValue().firstId()));
   }
 
   private void resent(Job job, StoredMessage message) {
@@ -359,6 +373,20 @@ final class Checker {
         stored != null && body(stored).equals(message.body()),
         "an acknowledged publish is lost",
         message.subject(),
+        id);
+  }
+
+  /** Checks the id of the {@code call}-th publish that a process has handed to its shards. */
+  void answered(SimulatedProcess process, long call, Subject subject, long id) {
+    NavigableMap<Long, Long> ids =
+        idsByCall.computeIfAbsent(List.of(process, subject), absent -> new TreeMap<>());
+    ids.put(call, id);
+    Map.Entry<Long, Long> before = ids.lowerEntry(call);
+    Map.Entry<Long, Long> after = ids.higherEntry(call);
+    Violation.unless(
+        (before == null || before.getValue() < id) && (after == null || after.getValue() > id),
+        "a publish overtakes an earlier one",
+        subject,
         id);
   }
 

@@ -23,7 +23,9 @@ import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.proto.admin.SubjectId;
+import org.raftbroker.raft.Shard;
 import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.Outcome;
 
 /**
  * The programs around a cluster: a publisher, an operator, workers under a supervisor, and
@@ -44,6 +46,7 @@ final class Clients {
   final boolean cleansUp;
   private boolean hasFaults = true;
   private int published;
+  private long calls;
 
   Clients(Cluster cluster) {
     this.cluster = cluster;
@@ -180,13 +183,30 @@ final class Clients {
     for (NewMessage message : messages) {
       var unused =
           cluster
-              .call(
-                  operator, engine -> engine.shards.of(message.subject()).publish(List.of(message)))
+              .call(operator, engine -> publishAt(engine, message))
               .thenAccept(
                   outcome ->
                       operator.main.execute(
                           () -> cluster.checker.published(message, outcome.id(0))));
     }
+  }
+
+  private CompletableFuture<Outcome> publishAt(Engine engine, NewMessage message) {
+    long call = ++calls;
+    // A caller may have looked up the shard just before a split.
+    Shard shard =
+        world.chance(0.1)
+            ? engine.shards.get(cluster.first.shardOf(message.subject()))
+            : engine.shards.of(message.subject());
+    CompletableFuture<Outcome> answer = shard.publish(List.of(message));
+    var unused =
+        answer.thenAccept(
+            outcome ->
+                operator.main.execute(
+                    () ->
+                        cluster.checker.answered(
+                            engine.process, call, message.subject(), outcome.id(0))));
+    return answer;
   }
 
   // -- faults
@@ -321,7 +341,7 @@ final class Clients {
             each.behind().forEach(subject -> unfinished.add(each.process.host + " " + subject)));
     for (String group : unfinished.isEmpty() ? groups : List.<String>of()) {
       GroupDescription state = await(engine -> engine.groups.describe(group, true));
-      if (state.getBacklog() + state.getInFlight() + state.getDeadLetters() > 0) {
+      if ((state.getBacklog() | state.getInFlight() | state.getDeadLetters()) != 0) {
         unfinished.add(
             "%s reports backlog %s, in flight %s, dead letters %s"
                 .formatted(group, state.getBacklog(), state.getInFlight(), state.getDeadLetters()));

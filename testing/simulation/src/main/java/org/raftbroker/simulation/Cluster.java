@@ -1,24 +1,39 @@
 package org.raftbroker.simulation;
 
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import org.raftbroker.message.Layout;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
 /** Three nodes that each have a replica of every shard, and the network around them. */
 final class Cluster implements AutoCloseable {
+  private static final int MAX_SHARDS = 4;
+
   final World world;
   final Network network;
   final Checker checker;
   final List<Node> nodes = new ArrayList<>();
   final List<SimulatedRaft> logs = new ArrayList<>();
+  final Layout first;
+
+  /** As in the cluster map. */
+  int targetShards;
+
+  /** Runs when a split is first applied. */
+  Runnable onSplit = () -> {};
 
   /** Whether readers can lose their place in the journal. */
   final boolean hasShortJournal;
 
+  private final Queue<SimulatedRaft> unborn = new ArrayDeque<>();
+  private final Path directory;
   private final RocksStores stores;
 
   /** Opens the stores in an empty directory. */
@@ -27,6 +42,9 @@ final class Cluster implements AutoCloseable {
     this.network = new Network(world);
     this.checker = new Checker(world);
     int shards = world.chance(0.3) ? 2 : 1;
+    this.first = Layout.of(shards);
+    this.targetShards = shards;
+    this.directory = directory;
     this.hasShortJournal = world.chance(0.3);
     long journalBytes = hasShortJournal ? 2_000 : 1 << 20;
     world.trace("shards", shards, "journal", journalBytes);
@@ -34,14 +52,41 @@ final class Cluster implements AutoCloseable {
         new RocksStores(
             StoreConfig.DEFAULT, Node.IDS.size() * shards, journalBytes, Long.MAX_VALUE);
     Node.IDS.forEach(id -> nodes.add(new Node(this, id)));
-    for (int shard = 0; shard < shards; shard++) {
-      SimulatedRaft log = new SimulatedRaft(world, network, checker, shard);
-      logs.add(log);
+    for (int shard = 0; shard < MAX_SHARDS; shard++) {
+      SimulatedRaft log = new SimulatedRaft(this, shard);
+      (shard < shards ? logs : unborn).add(log);
       for (Node node : nodes) {
-        node.replicas.add(
-            log.new Replica(node, stores.open(directory.resolve(node.id + "-" + shard))));
+        SimulatedRaft.Replica replica = log.new Replica(node);
+        replica.store = shard < shards ? stores.open(home(node, shard)) : null;
+        node.replicas.add(replica);
       }
     }
+  }
+
+  private Path home(Node node, int shard) {
+    return directory.resolve(node.id + "-" + shard);
+  }
+
+  int shards() {
+    return logs.size();
+  }
+
+  /** Does what {@code brokerctl cluster split} does, without its checks. */
+  void doubleShards() {
+    targetShards = Math.min(MAX_SHARDS, first.atLeast(shards()).doubled());
+    world.trace("shards are split into", targetShards);
+  }
+
+  /** Returns the log of the next new shard. */
+  SimulatedRaft splitOff() {
+    logs.add(unborn.remove());
+    onSplit.run();
+    return logs.get(logs.size() - 1);
+  }
+
+  RocksShardStore copy(RocksShardStore parent, Node node, int shard) {
+    parent.checkpoint(home(node, shard));
+    return stores.open(home(node, shard));
   }
 
   Node node(String id) {
@@ -61,7 +106,7 @@ final class Cluster implements AutoCloseable {
 
   @Override
   public void close() {
-    nodes.forEach(node -> node.replicas.forEach(replica -> replica.store.close()));
+    nodes.forEach(node -> node.stores().forEach(RocksShardStore::close));
     stores.close();
   }
 }

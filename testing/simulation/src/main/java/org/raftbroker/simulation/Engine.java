@@ -3,10 +3,11 @@ package org.raftbroker.simulation;
 import static java.time.Duration.ofSeconds;
 import static java.util.Objects.requireNonNull;
 
+import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -36,8 +37,10 @@ import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.GroupCommitConfig;
 import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.raft.Splitter;
 import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
@@ -51,7 +54,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
   private static final long LEADERLESS_MILLIS = 5_000;
 
   final SimulatedProcess process;
-  final Shards shards;
+  final ReplicatedShards shards;
   final Groups groups;
   final RetentionPolicies retention;
   final CursorDelivery delivery;
@@ -59,7 +62,6 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
 
   private final Cluster cluster;
   private final Node node;
-  private final List<ReplicatedShard> replicated = new ArrayList<>();
   private final Dispatchers dispatchers;
   private final Matches matches;
   private final Sweepers sweepers;
@@ -81,40 +83,60 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
             LEADERLESS_MILLIS,
             null,
             shard -> Node.IDS);
-    for (SimulatedRaft.Replica replica : node.replicas) {
-      replicated.add(
-          new ReplicatedShard(replicated.size(), replica, replica.store.reader(), replica, shared));
+    int known = cluster.first.count();
+    for (int shard = known; shard < node.replicas.size(); shard++) {
+      known = node.replicas.get(shard).serves() ? shard + 1 : known;
     }
-    shards = new Shards(replicated);
-    Feeds feeds =
-        (shard, subject, fromId, receiver) -> {
-          throw allShardsAreHere();
-        };
+    shards =
+        new ReplicatedShards(
+            cluster.first.atLeast(known),
+            number -> {
+              SimulatedRaft.Replica replica = node.replicas.get(number);
+              return new ReplicatedShard(number, replica, replica.reader(), replica, shared);
+            });
+    // A replica that is missing here is about to be made, and then feeds the subject.
+    Feeds feeds = (shard, subject, fromId, receiver) -> () -> {};
     delivery =
         new CursorDelivery(
             shards, feeds, DeliveryConfig.DEFAULT, node, scheduler, (messages, bytes) -> {});
-    matches = new Matches(replicated, scheduler);
+    shards.afterSplits(delivery::onSplit);
+    matches = new Matches(shards, scheduler);
     patterns = new PatternDelivery(shards, matches, this, node, scheduler, (messages, bytes) -> {});
-    dispatchers = new Dispatchers(replicated, node, scheduler, GROUP_HEAP_BYTES);
+    dispatchers = new Dispatchers(shards, node, scheduler, GROUP_HEAP_BYTES);
     Leaders leaders = new Leaders(node.id, shards, dispatchers, this, scheduler);
     groups = new Groups(leaders, node);
     retention = new RetentionPolicies(node.id, shards, leaders::ask, scheduler);
-    sweepers = new Sweepers(replicated, node, scheduler);
+    sweepers = new Sweepers(shards, node, scheduler);
   }
 
   void start() {
-    node.replicas.forEach(
-        replica -> replica.start(ApplyListener.all(delivery, dispatchers, matches, sweepers)));
+    node.replicas.stream()
+        .filter(SimulatedRaft.Replica::serves)
+        .forEach(
+            replica -> replica.start(ApplyListener.all(delivery, dispatchers, matches, sweepers)));
     delivery.start();
     dispatchers.start();
-    groups.startRepairs();
-    retention.startRepairs();
+    shards.watch(shard -> groups.startRepairs(shard.number()));
+    shards.watch(shard -> retention.startRepairs(shard.number()));
     sweepers.start();
     process.main.every(ofSeconds(1), ofSeconds(1), this::removeExpired);
+    process.main.every(ofSeconds(1), ofSeconds(1), this::split);
+  }
+
+  /** Splits even while replicas are down or behind, as if that had happened a moment later. */
+  private void split() {
+    if (cluster.world.chance(0.5)) {
+      shards.extendTo(cluster.shards()); // the cluster map has arrived
+    }
+    for (ReplicatedShard shard : shards.all()) {
+      Splitter splitter = new Splitter(shard, shards);
+      var unused = splitter.splitIfNext(cluster.targetShards, Map.of());
+      var unusedToo = splitter.pruneSome();
+    }
   }
 
   private void removeExpired() {
-    for (ReplicatedShard shard : replicated) {
+    for (ReplicatedShard shard : shards.all()) {
       if (shard.leads() && shard.reader().hasRemovable(node.millis())) {
         var unused = shard.propose(new Expire(100));
       }
@@ -123,7 +145,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
 
   /** Returns the parts whose memory is checked. */
   List<Object> parts() {
-    return List.of(replicated, delivery, matches, patterns, dispatchers, groups, sweepers);
+    return List.of(shards, delivery, matches, patterns, dispatchers, groups, sweepers);
   }
 
   /** Returns leaders whose links all pass through {@link #attach}, where the checker sees them. */
@@ -160,15 +182,12 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
       connection.toServer(
           () ->
               atLeader =
-                  leader
-                      .dispatchers
-                      .get(attach.getShard())
-                      .attach(
-                          attach,
-                          frame -> {
-                            cluster.checker.dispatched(leader.node, attach, frame);
-                            connection.toClient(() -> frames.accept(frame));
-                          }));
+                  leader.dispatchers.attach(
+                      attach,
+                      frame -> {
+                        cluster.checker.dispatched(leader.node, attach, frame);
+                        connection.toClient(() -> frames.accept(frame));
+                      }));
     }
 
     @Override
@@ -194,7 +213,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
   @Override
   public CompletableFuture<List<Outcome>> forward(
       String memberId, int shard, List<Submission> submissions) {
-    return call(memberId, other -> other.replicated.get(shard).submit(submissions));
+    return call(memberId, other -> Shards.get(other.shards.all(), shard).submit(submissions));
   }
 
   @Override
@@ -203,32 +222,42 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
         Proxy.newProxyInstance(
             getClass().getClassLoader(),
             new Class<?>[] {ShardQueries.class},
-            (proxy, method, arguments) -> {
-              if (!method.getName().equals("raftState")) {
-                throw allShardsAreHere();
-              }
-              return call(memberId, other -> other.replicated.get(shard).local().raftState());
-            });
+            (proxy, method, arguments) ->
+                call(memberId, other -> other.answer(shard, method, arguments))
+                    .thenCompose(
+                        answer -> {
+                          shards.extendTo(answer.shards);
+                          return answer.result;
+                        }));
+  }
+
+  private record Answer(CompletableFuture<?> result, int shards) {}
+
+  private CompletableFuture<Answer> answer(int shard, Method query, Object[] arguments) {
+    try {
+      var result =
+          (CompletableFuture<?>) query.invoke(Shards.get(shards.all(), shard).local(), arguments);
+      return result.handle((value, failure) -> new Answer(result, shards.layout().count()));
+    } catch (ReflectiveOperationException e) {
+      throw new Violation("a query throws", e);
+    }
   }
 
   private <T> CompletableFuture<T> call(
       String memberId, Function<Engine, CompletableFuture<T>> call) {
     Engine other = cluster.node(memberId).engine();
-    return cluster.network.call(process, other.process, () -> call.apply(other));
+    return cluster.network.call(
+        process, other.process, () -> CompletableFuture.completedFuture(other).thenCompose(call));
   }
 
   @Override
   public List<String> members(int shard) {
-    throw allShardsAreHere();
+    return Node.IDS.stream().filter(id -> !id.equals(node.id)).toList();
   }
 
   @Override
   public CompletableFuture<MatchResponse> read(String memberId, MatchRequest request) {
-    throw allShardsAreHere();
-  }
-
-  private static Violation allShardsAreHere() {
-    return new Violation("a node with a replica reads at another node");
+    return call(memberId, other -> other.matches.read(request));
   }
 
   @Override

@@ -38,10 +38,33 @@ final class Faults {
             clients::pauseGroup)
         .filter(kind -> world.chance(0.5))
         .forEach(kinds::add);
+    if (world.chance(0.4)) {
+      world.after(world.between(0, 8_000), this::split);
+      world.after(world.between(8_000, 16_000), this::split);
+    }
   }
 
-  void injectOne() {
-    if (!kinds.isEmpty()) {
+  /** Doubles the shards, with publishes and a fault around each step of each split. */
+  private void split() {
+    cluster.doubleShards();
+    cluster.onSplit =
+        () -> {
+          // The replicas make their copies, the new shard elects a leader, and both are pruned.
+          for (int stepMillis : new int[] {3, 1_500, 3_000}) {
+            world.after(world.between(0, stepMillis), () -> clients.publishNow(4));
+            world.after(world.between(0, stepMillis), () -> injectOne(0.5));
+          }
+        };
+  }
+
+  /** Injects no more faults. A doubling continues. */
+  void end() {
+    kinds.clear();
+    cluster.onSplit = () -> {};
+  }
+
+  void injectOne(double probability) {
+    if (!kinds.isEmpty() && world.chance(probability)) {
       world.anyOf(kinds).run();
     }
   }

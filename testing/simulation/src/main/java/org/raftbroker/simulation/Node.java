@@ -7,7 +7,9 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
 
 /** A node's stores and clock, which outlive a crash, and the {@link Engine} that runs on them. */
 final class Node implements InstantSource {
@@ -25,6 +27,11 @@ final class Node implements InstantSource {
     this.cluster = cluster;
     this.id = id;
     this.process = new SimulatedProcess(cluster.world, id);
+  }
+
+  /** Returns the stores by shard; a node that is behind lacks those of the last splits. */
+  List<RocksShardStore> stores() {
+    return replicas.stream().flatMap(replica -> Stream.ofNullable(replica.store)).toList();
   }
 
   SimulatedProcess process() {

@@ -5,9 +5,12 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
 
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -15,8 +18,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.ReplicaStatus;
@@ -24,9 +31,12 @@ import org.raftbroker.raft.ReplicatedLog;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.Scheduler;
 
@@ -39,6 +49,7 @@ final class SimulatedRaft {
   private static final Duration HEARTBEAT = ofMillis(250);
   private static final long ELECTION_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  private final Cluster cluster;
   private final World world;
   private final Network network;
   private final Checker checker;
@@ -53,11 +64,19 @@ final class SimulatedRaft {
   private record Proposal(
       long timeMillis, List<Submission> submissions, CompletableFuture<List<Outcome>> outcomes) {}
 
-  SimulatedRaft(World world, Network network, Checker checker, int shard) {
-    this.world = world;
-    this.network = network;
-    this.checker = checker;
+  SimulatedRaft(Cluster cluster, int shard) {
+    this.cluster = cluster;
+    this.world = cluster.world;
+    this.network = cluster.network;
+    this.checker = cluster.checker;
     this.shard = shard;
+  }
+
+  /** Begins as the log of a split's new shard, which continues its parent's. */
+  private void continueFrom(SimulatedRaft parent, int index) {
+    committed.addAll(parent.committed.subList(0, index));
+    outcomes.addAll(Collections.nCopies(index, List.of()));
+    lastTerm = parent.lastTerm;
   }
 
   /** Commits nothing for a while, as a slow disk does. */
@@ -73,9 +92,12 @@ final class SimulatedRaft {
     }
   }
 
-  /** One node's copy of the log. Its term and its store outlive a crash. */
+  /**
+   * One node's copy of the log. Its term and its store outlive a crash. It takes no part until it
+   * has a store.
+   */
   final class Replica implements ReplicatedLog, ReplicatedShard.Replica {
-    final RocksShardStore store;
+    @Nullable RocksShardStore store;
 
     private final Node node;
     private final Queue<Proposal> uncommitted = new ArrayDeque<>();
@@ -89,11 +111,31 @@ final class SimulatedRaft {
     private long heardNanos;
     private long leaderlessSinceNanos;
 
-    Replica(Node node, RocksShardStore store) {
+    Replica(Node node) {
       this.node = node;
-      this.store = store;
       this.thread = node.process().main;
       replicas.add(this);
+    }
+
+    /**
+     * Returns a reader that refuses as a node's does: without a store, and for foreign subjects.
+     */
+    ShardReader reader() {
+      InvocationHandler guard =
+          (proxy, method, arguments) -> {
+            ShardReader own = store == null ? null : store.reader();
+            if (own == null
+                || Stream.ofNullable(arguments)
+                    .flatMap(Stream::of)
+                    .anyMatch(
+                        any -> any instanceof Subject one && !own.split().range().contains(one))) {
+              throw new StoreException("shard " + shard + " has no such data at " + node.id);
+            }
+            return method.invoke(own, arguments);
+          };
+      return (ShardReader)
+          Proxy.newProxyInstance(
+              getClass().getClassLoader(), new Class<?>[] {ShardReader.class}, guard);
     }
 
     void start(ApplyListener applied) {
@@ -130,6 +172,7 @@ final class SimulatedRaft {
 
     private boolean reaches(Replica other) {
       return other != this
+          && other.serves()
           && node.process().isRunning()
           && other.node.process().isRunning()
           && network.isOpen(node.id, other.node.id)
@@ -183,7 +226,7 @@ final class SimulatedRaft {
       long sentTerm = term;
       int index = committed.size();
       for (Replica other : replicas) {
-        if (other != this && network.isOpen(node.id, other.node.id)) {
+        if (other != this && other.serves() && network.isOpen(node.id, other.node.id)) {
           other.thread.schedule(world.between(0.1, 3), () -> other.hear(node.id, sentTerm, index));
         }
       }
@@ -230,12 +273,18 @@ final class SimulatedRaft {
     }
 
     private void applyUpTo(int index) {
-      for (int done = Math.max(0, (int) store.appliedIndex()); done < index; done++) {
-        Applied applied = Applier.apply(store.view(), committed.get(done));
-        store.write(applied.changes());
+      RocksShardStore own = requireNonNull(store);
+      for (int done = Math.max(0, (int) own.appliedIndex()); done < index; done++) {
+        HashRange range = own.view().split().range();
+        SplitShard split = committed.get(done).split(range);
+        if (split != null) {
+          makeChild(own, committed.get(done), split.range().child().number());
+        }
+        Applied applied = Applier.apply(own.view(), committed.get(done));
+        own.write(applied.changes());
         if (done == outcomes.size()) {
           outcomes.add(applied.outcomes());
-          checker.committed(shard, applied.changes());
+          checker.committed(shard, range, applied.changes());
         }
         Violation.unless(
             outcomes.get(done).equals(applied.outcomes()), "replicas differ", node.id, done + 1);
@@ -245,6 +294,27 @@ final class SimulatedRaft {
       while (!awaited.isEmpty() && awaited.firstKey() <= index) {
         requireNonNull(awaited.remove(awaited.firstKey())).complete(null);
       }
+    }
+
+    /** Does what a node does before its store has the entry of a split. */
+    private void makeChild(RocksShardStore parent, Entry entry, int number) {
+      if (number == cluster.shards()) {
+        cluster.splitOff().continueFrom(SimulatedRaft.this, (int) entry.logIndex());
+      }
+      world.trace(node.id, "splits shard", number, "from", shard);
+      Replica child = node.replicas.get(number);
+      RocksShardStore copy = cluster.copy(parent, node, number);
+      copy.write(Applier.applyInChild(copy.view(), entry));
+      child.store = copy;
+      node.engine().shards.prepare(number + 1);
+      child.start(listener);
+      listener.onSkippedAhead(number);
+      listener.onReplicaChanged(number);
+      node.engine().shards.extendTo(number + 1);
+    }
+
+    private long appliedIndex() {
+      return store == null ? -1 : store.appliedIndex();
     }
 
     private IllegalStateException notLeading() {
@@ -270,12 +340,15 @@ final class SimulatedRaft {
 
     @Override
     public RaftState raftState() {
-      return new RaftState(term, leads, store.appliedIndex(), Set.copyOf(Node.IDS), Set.of());
+      if (!serves()) {
+        throw new BrokerException(Reason.REPLICA_UNAVAILABLE, node.id + " has no replica yet");
+      }
+      return new RaftState(term, leads, appliedIndex(), Set.copyOf(Node.IDS), Set.of());
     }
 
     @Override
     public CompletableFuture<Void> applied(long index) {
-      return index <= store.appliedIndex()
+      return index <= appliedIndex()
           ? completedFuture(null)
           : awaited.computeIfAbsent(index, absent -> new CompletableFuture<>());
     }
@@ -287,7 +360,7 @@ final class SimulatedRaft {
 
     @Override
     public boolean serves() {
-      return true;
+      return store != null;
     }
 
     @Override

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
 
 /** One seed: a cluster starts, works under faults, recovers, finishes its work and becomes idle. */
 final class Simulation {
@@ -25,6 +27,9 @@ final class Simulation {
 
   /** For two groups, at a leader of two shards: each has about 150 idle ones and as many busy. */
   private static final int MAX_SUBJECTS = 600;
+
+  /** Of one kind, such as the timers that only shards other than the first have. */
+  private static final int SPLIT_OBJECTS = 3;
 
   /**
    * The result of a seed.
@@ -74,6 +79,24 @@ final class Simulation {
     world.run(IDLE);
     checkNothingIsLeft(idle);
     checkNoRowsAreLeft();
+    cluster.nodes.forEach(node -> node.stores().forEach(Simulation::checkIsPruned));
+  }
+
+  private boolean isSplit() {
+    return cluster.nodes.stream()
+        .map(Node::stores)
+        .allMatch(
+            stores ->
+                stores.size() == cluster.targetShards
+                    && stores.stream().noneMatch(store -> store.reader().split().isPruning()));
+  }
+
+  private static void checkIsPruned(RocksShardStore store) {
+    List<Subject> all = store.view().allSubjects("", Integer.MAX_VALUE);
+    Violation.unless(
+        all.stream().allMatch(store.reader().split().range()::contains),
+        "a foreign subject is left",
+        all);
   }
 
   private void workUnderFaults() {
@@ -82,8 +105,9 @@ final class Simulation {
     for (long endNanos = world.nanos() + FAULTS.toNanos(); world.nanos() < endNanos; ) {
       world.run(world.between(0, 3_000));
       checkBounds();
-      faults.injectOne();
+      faults.injectOne(1);
     }
+    faults.end();
     clients.endFaults();
     // The longest fault, the requests that it has delayed, and an election.
     world.run(ofMillis(Faults.LONGEST_MILLIS).plusSeconds(10));
@@ -92,8 +116,8 @@ final class Simulation {
 
   private void awaitProgress() {
     clients.repair();
-    if (!world.runUntil(PROGRESS, () -> clients.unfinished().isEmpty())) {
-      throw new Violation("work is not finished after the faults", clients.unfinished());
+    if (!world.runUntil(PROGRESS, () -> isSplit() && clients.unfinished().isEmpty())) {
+      throw new Violation("work is not finished after the faults", clients.unfinished(), isSplit());
     }
     if (world.chance(0.25)) {
       world.run(SESSIONS);
@@ -103,11 +127,12 @@ final class Simulation {
 
   private void checkNoRowsAreLeft() {
     for (Node node : clients.cleansUp ? cluster.nodes : List.<Node>of()) {
-      node.replicas.forEach(
-          replica -> {
-            var left = replica.store.reader().subjects(Clients.CLEANED, "", 9);
-            Violation.unless(left.isEmpty(), "a finished subject keeps its rows", left);
-          });
+      node.stores()
+          .forEach(
+              store -> {
+                var left = store.reader().subjects(Clients.CLEANED, "", 9);
+                Violation.unless(left.isEmpty(), "a finished subject keeps its rows", left);
+              });
     }
   }
 
@@ -117,16 +142,22 @@ final class Simulation {
       int subjects =
           objects.getOrDefault("OrderedQueue", 0) + objects.getOrDefault("UnorderedQueue", 0);
       Violation.unless(
-          subjects <= MAX_SUBJECTS, "too many subjects are in memory", node.id, subjects);
+          subjects <= MAX_SUBJECTS * Math.max(1, cluster.shards() / 2),
+          "too many subjects are in memory",
+          node.id,
+          subjects);
     }
   }
 
   private void checkNothingIsLeft(SortedMap<String, Integer> idle) {
+    // Each new shard needs what an idle one had, and its parent remembers it.
+    int growth = cluster.shards() / cluster.first.count();
+    int perSplits = SPLIT_OBJECTS * Node.IDS.size() * (cluster.shards() - cluster.first.count());
     memory()
         .forEach(
             (what, count) ->
                 Violation.unless(
-                    count <= idle.getOrDefault(what, 0),
+                    count <= growth * idle.getOrDefault(what, 0) + perSplits,
                     "memory is not freed",
                     what,
                     count,

@@ -82,6 +82,26 @@ final class PlantedBugsTest {
         "Math.max(MIN_BYTES, 2 * freeBytes)",
         "1L << 30",
         "too many subjects"),
+    A_NEW_SHARD_DOES_NOT_WAIT(
+        "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",
+        "child.awaitsParent = true;",
+        "",
+        "a publish overtakes"),
+    A_PATTERN_MISSES_A_SPLIT(
+        "broker-engine/src/main/java/org/raftbroker/engine/subscription/pattern/PatternSubscription",
+        "!range(number).equals(range)",
+        "false",
+        "a subscription goes back"),
+    LEASES_STAY_AT_THE_PARENT(
+        "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
+        "batch.stream().filter(child::owns).forEach(child::hold);",
+        "",
+        "two workers hold the same"),
+    FOREIGN_WORK_COUNTS(
+        "broker-raft/src/main/java/org/raftbroker/raft/apply/Pruning",
+        "edits.counts(group).backlog -= state.backlog(cursor);",
+        "",
+        "work is not finished"),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed");
 
     private final String source;

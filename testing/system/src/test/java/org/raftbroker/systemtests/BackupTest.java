@@ -141,6 +141,54 @@ class BackupTest {
   }
 
   @Test
+  void aFollowedBackupContinuesAcrossSplitsAndRestoresEveryLayout() throws IOException {
+    LocalCluster old = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("old"));
+    String followed = directory.resolve("followed").toString();
+    String later = directory.resolve("later").toString();
+    Path output = directory.resolve("follow.log");
+    Instant beforeSplits;
+    try (Program follower =
+        Program.start(
+            output, command(old, "backup create --follow " + followed).toArray(String[]::new))) {
+      Awaitility.await().atMost(BOUND).until(() -> Files.readString(output).contains("were sent"));
+      SUBJECTS.forEach(subject -> old.client(1).publish(subject, "of 1"));
+      beforeSplits = Instant.now();
+      for (int shards : List.of(2, 4)) {
+        assertThat(ctl(old, "cluster split")).contains("the cluster has " + shards + " shards");
+        SUBJECTS.forEach(subject -> old.client(1).publish(subject, "of " + shards));
+      }
+      Instant end = Instant.now();
+      Awaitility.await().atMost(BOUND).until(() -> latestMoment(old, followed).isAfter(end));
+      follower.requireRunning();
+    }
+    ctl(old, "backup create " + later);
+    old.killAll();
+
+    assertThat(Files.readAllLines(output)).as("one backup, and no warning").hasSize(1);
+    assertRestores("{from: '%s', until: '%s'}".formatted(followed, beforeSplits), List.of(1));
+    assertRestores("{from: '%s'}".formatted(followed), List.of(1, 2, 4));
+    assertRestores("{from: '%s'}".formatted(later), List.of(1, 2, 4));
+  }
+
+  /**
+   * Restores a cluster that had these numbers of shards, and a message on each subject for each.
+   */
+  private void assertRestores(String section, List<Integer> counts) throws IOException {
+    LocalCluster restored =
+        clusters.start(
+            new ClusterSpec(1, 1, "restore: " + section + "\n"),
+            Files.createTempDirectory(directory, "new"));
+    assertThat(restored.describeCluster(1).getShardsCount())
+        .isEqualTo(counts.get(counts.size() - 1));
+    for (String subject : SUBJECTS) {
+      for (int i = 0; i < counts.size(); i++) {
+        assertThat(fetch(restored, subject, i + 1)).isEqualTo("of " + counts.get(i));
+      }
+    }
+    restored.killAll();
+  }
+
+  @Test
   void aDamagedBackupIsReportedAndRefusedUntilItIsRepaired() throws IOException {
     LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("one"));
     Path backups = directory.resolve("backups");
@@ -181,7 +229,8 @@ class BackupTest {
 
   @Test
   void aSurvivorBeginsANewClusterThatRefusesTheOldDisks() {
-    LocalCluster cluster = clusters.start(ClusterSpec.DEFAULT, directory);
+    LocalCluster cluster = clusters.start(new ClusterSpec(3, 2, ""), directory);
+    ctl(cluster, "cluster split");
     for (String subject : SUBJECTS) {
       cluster.client(1).publish(subject, "kept");
       assertThat(fetch(cluster, subject, 1)).isEqualTo("kept"); // so node 1 has it

@@ -44,7 +44,7 @@ public final class Dispatcher {
    *
    * @param clock the time of the cluster, for delays
    * @param scheduler for long reads, and the parent of its own thread
-   * @param heapBytes about how much the subjects and leases of all groups take together
+   * @param heapBytes about how much the subjects and leases of all groups take in all shards
    */
   Dispatcher(ReplicatedShard shard, InstantSource clock, Scheduler scheduler, long heapBytes) {
     this.shard = shard;
@@ -71,6 +71,11 @@ public final class Dispatcher {
         });
   }
 
+  /** Ends the term now if the shard was split, so that its workers find the new one. */
+  void checkTerm() {
+    thread.execute(this::current);
+  }
+
   /** Reports what a log entry has published or removed. */
   void onApplied(List<Wakeup> wakeups) {
     GroupQueues served = queues;
@@ -84,7 +89,7 @@ public final class Dispatcher {
    */
   public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
     WorkerLink link = new WorkerLink(new AttachedWorker(attach, frames, thread.nanoTime()));
-    whileLeading(served -> link.attach(served, attach), link.worker::close);
+    whileLeading(attach.getModulus(), served -> link.attach(served, attach), link.worker::close);
     return link;
   }
 
@@ -94,6 +99,7 @@ public final class Dispatcher {
   public CompletableFuture<GroupResponse> ask(GroupRequest request) {
     CompletableFuture<GroupResponse> response = new CompletableFuture<>();
     whileLeading(
+        request.getModulus(),
         served -> new GroupRequests(served, ages, reads).handle(request, response),
         response::completeExceptionally);
     return response.exceptionally(
@@ -124,13 +130,19 @@ public final class Dispatcher {
     }
   }
 
-  private void whileLeading(Consumer<GroupQueues> task, Consumer<BrokerException> refuse) {
+  /**
+   * @param modulus of the subjects that the caller expects here; 0 if any will do
+   */
+  private void whileLeading(
+      int modulus, Consumer<GroupQueues> task, Consumer<BrokerException> refuse) {
     thread.execute(
         () -> {
           GroupQueues served = current();
           if (served == null) {
             refuse.accept(
                 Refusals.noLeader(shard.number(), "the node that was asked does not lead it"));
+          } else if (modulus != 0 && modulus != served.term.range.modulus()) {
+            refuse.accept(Refusals.noLeader(shard.number(), "it has just been split"));
           } else {
             served.term.run(() -> task.accept(served));
           }
@@ -152,7 +164,7 @@ public final class Dispatcher {
     LeaderTerm term = LeaderTerm.begin(shard, clock, thread);
     GroupQueues next = null;
     if (term != null) {
-      next = new GroupQueues(term, ages, heapBytes);
+      next = new GroupQueues(term, ages, heapBytes / term.range.modulus());
       term.onEnd(next::close);
     }
     queues = next;

@@ -2,9 +2,13 @@ package org.raftbroker.engine.queue.dispatch;
 
 import java.time.InstantSource;
 import java.util.List;
+import java.util.function.Consumer;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.proto.peer.Attach;
+import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.raft.ApplyListener;
-import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.time.Scheduler;
@@ -14,6 +18,7 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
   /** Two, so that a long read does not delay all others. */
   private final Scheduler reads;
 
+  private final ReplicatedShards shards;
   private final List<Dispatcher> byShard;
 
   /**
@@ -23,21 +28,29 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
    * @param heapBytes about how much the subjects and leases of all groups take together
    */
   public Dispatchers(
-      List<ReplicatedShard> shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
+      ReplicatedShards shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
     reads = scheduler.fork("group-reads", 2);
-    byShard =
-        shards.stream()
-            .map(shard -> new Dispatcher(shard, clock, reads, heapBytes / shards.size()))
-            .toList();
+    this.shards = shards;
+    byShard = shards.map(shard -> new Dispatcher(shard, clock, reads, heapBytes));
   }
 
   public void start() {
-    byShard.forEach(Dispatcher::start);
+    shards.watch(shard -> byShard.get(shard.number()).start());
   }
 
-  /** Returns a shard's dispatcher, or throws {@link Reason#SHARD_INVALID}. */
+  /** Returns a shard's dispatcher, or throws {@link Reason#REPLICA_UNAVAILABLE}. */
   public Dispatcher get(int shard) {
     return Shards.get(byShard, shard);
+  }
+
+  /** Does what {@link Dispatcher#attach} does; refuses a shard that this node does not know yet. */
+  public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
+    try {
+      return get(attach.getShard()).attach(attach, frames);
+    } catch (BrokerException unknown) {
+      frames.accept(DispatchResponse.newBuilder().setRefusal(unknown.toProto()).build());
+      return Link.ENDED;
+    }
   }
 
   public List<Dispatcher> all() {
@@ -46,6 +59,9 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
 
   @Override
   public void onChanged(int shard, Changes changes) {
+    if (changes.split() != null) {
+      byShard.get(shard).checkTerm();
+    }
     if (!changes.groups().wakeups().isEmpty()) {
       byShard.get(shard).onApplied(changes.groups().wakeups());
     }

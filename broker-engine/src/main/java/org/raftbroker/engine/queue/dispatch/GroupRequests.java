@@ -237,6 +237,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                 queues.state(group).toBuilder()
                     .setGroup(group.toProto())
                     .setOldest(ages.last(group))
+                    .setPruning(reader().split().isPruning())
                     .build())
         .toList();
   }

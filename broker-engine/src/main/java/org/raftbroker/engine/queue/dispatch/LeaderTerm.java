@@ -14,6 +14,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.storage.Outcome;
@@ -24,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One leadership of a shard: when it may lease, and its way to the log. After any failure it ends
- * as a whole, as after an election: one way to recover, and one that every election tests. Its
- * tasks do not run after its end.
+ * One leadership of a shard: when it may lease, and its way to the log. After any failure, and
+ * after a split, it ends as a whole, as after an election: one way to recover, and one that every
+ * election tests. Its tasks do not run after its end.
  *
  * <p>Ordered timeouts keep two workers from holding the same subject (Gray and Cheriton, Leases,
  * 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has confirmed
@@ -50,9 +51,11 @@ final class LeaderTerm {
   final ShardReader reader;
   final Scheduler thread;
   final long beganNanos;
+  final HashRange range;
 
   private final InstantSource clock;
   private final long raftTerm;
+  private final HashRange storedRange;
   private final long tokenPrefix;
   private final Set<Consumer<BrokerException>> endListeners = new LinkedHashSet<>();
   private CompletableFuture<?> lastProposal = completedFuture(null);
@@ -65,6 +68,8 @@ final class LeaderTerm {
     this.shard = shard;
     this.reader = shard.reader();
     this.raftTerm = raftTerm;
+    this.storedRange = reader.split().range();
+    this.range = shard.range();
     this.clock = clock;
     this.thread = thread;
     this.tokenPrefix = thread.random().nextLong(1, 1L << (Long.SIZE - 1 - BATCH_BITS));
@@ -86,6 +91,18 @@ final class LeaderTerm {
   boolean continues() {
     if (!over && !shard.leadingTerm().equals(OptionalLong.of(raftTerm))) {
       end("its leader has changed");
+    }
+    return keepsItsSubjects();
+  }
+
+  /** Ends the term after a split, which the node may learn of before its replica does. */
+  private boolean keepsItsSubjects() {
+    try {
+      if (!over && !(shard.range().equals(range) && reader.split().range().equals(storedRange))) {
+        end("it has just been split");
+      }
+    } catch (StoreException e) {
+      end(String.valueOf(e.getMessage()));
     }
     return !over;
   }
@@ -203,7 +220,7 @@ final class LeaderTerm {
   /** Runs a task now, and ends the term if it fails. */
   void run(Runnable task) {
     try {
-      if (!over) {
+      if (keepsItsSubjects()) {
         task.run();
       }
     } catch (StoreException | BrokerException e) {

@@ -21,6 +21,16 @@ public interface Link {
    */
   long HELD_NANOS = TimeUnit.SECONDS.toNanos(8);
 
+  /** A link that was refused at once. */
+  Link ENDED =
+      new Link() {
+        @Override
+        public void send(DispatchRequest request) {}
+
+        @Override
+        public void close() {}
+      };
+
   void send(DispatchRequest request);
 
   /** Ends the link. The worker keeps its leases if it returns in time. */

@@ -7,6 +7,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.SubjectPattern;
@@ -16,6 +18,7 @@ import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
@@ -42,6 +45,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
    */
   static final Duration WAIT = Duration.ofSeconds(3);
 
+  private final ReplicatedShards all;
   private final List<ReplicatedShard> shards;
   private final List<JournalWaiters> waiters;
   private final Scheduler reads;
@@ -49,11 +53,13 @@ public final class Matches implements ApplyListener, AutoCloseable {
   /** Their own threads, because scans wait for the archive. */
   private final Scheduler scans;
 
-  public Matches(List<ReplicatedShard> shards, Scheduler scheduler) {
+  public Matches(ReplicatedShards shards, Scheduler scheduler) {
     this.reads = scheduler.fork("pattern-read", 2);
     this.scans = scheduler.fork("pattern-scan", 2);
-    this.shards = List.copyOf(shards);
-    this.waiters = shards.stream().map(shard -> new JournalWaiters()).toList();
+    this.all = shards;
+    this.shards = shards.map(shard -> shard);
+    this.waiters = shards.map(shard -> new JournalWaiters());
+    shards.afterSplits(() -> waiters.forEach(JournalWaiters::skippedAhead));
   }
 
   /**
@@ -63,7 +69,28 @@ public final class Matches implements ApplyListener, AutoCloseable {
   public CompletableFuture<MatchResponse> read(MatchRequest request) {
     return completedFuture(request)
         .thenComposeAsync(this::readNow, reads)
-        .exceptionally(Matches::refusal);
+        .exceptionally(Matches::refusal)
+        // Afterwards: a position beyond a split would make the caller miss the new shard's
+        // messages.
+        .thenApply(answer -> missesASplit(request) ? shardCount() : answer);
+  }
+
+  private boolean missesASplit(MatchRequest request) {
+    Layout known = all.layout();
+    int shard = request.getShard();
+    return shard >= 0
+        && shard < known.count()
+        && known.range(shard).modulus() > expected(request).modulus();
+  }
+
+  /** Returns the subjects that the caller expects of the shard. The replica may have more. */
+  private HashRange expected(MatchRequest request) {
+    int count = Math.max(request.getShards(), request.getShard() + 1);
+    return Layout.of(all.layout().first()).atLeast(count).range(request.getShard());
+  }
+
+  private MatchResponse shardCount() {
+    return MatchResponse.newBuilder().setShards(all.layout().count()).build();
   }
 
   private static MatchResponse refusal(Throwable failure) {
@@ -78,6 +105,9 @@ public final class Matches implements ApplyListener, AutoCloseable {
 
   private CompletableFuture<MatchResponse> readNow(MatchRequest request) {
     ReplicatedShard shard = Shards.get(shards, request.getShard());
+    if (missesASplit(request)) {
+      return completedFuture(shardCount());
+    }
     if (!shard.servesHere()) {
       throw new BrokerException(
           Reason.REPLICA_UNAVAILABLE,
@@ -90,24 +120,36 @@ public final class Matches implements ApplyListener, AutoCloseable {
           .thenApply(done -> nothingBefore(shard.reader().journalEnd()));
     }
     SubjectPattern pattern = SubjectPattern.accepted(request.getPattern());
+    HashRange range = expected(request);
     ShardPosition from = request.getFrom();
     return from.getUntilMillis() != 0
         ? reach(shard, from.getUntilMillis())
-            .thenApplyAsync(reached -> new ScanRead(shard, pattern, from).messages(), scans)
+            .thenApplyAsync(reached -> new ScanRead(shard, pattern, range, from).messages(), scans)
         : follow(
             shard,
             pattern,
+            range,
             new JournalPosition(from.getTimeMillis(), from.getLogIndex(), from.getOffset()),
             true);
   }
 
   private CompletableFuture<MatchResponse> follow(
-      ReplicatedShard shard, SubjectPattern pattern, JournalPosition from, boolean mayWait) {
+      ReplicatedShard shard,
+      SubjectPattern pattern,
+      HashRange range,
+      JournalPosition from,
+      boolean mayWait) {
     // Before the read, so that no entry falls between the two.
     JournalWaiters.Waiter waiter = waiters.get(shard.number()).await(pattern);
     boolean waits = false;
     try {
-      JournalPage page = shard.reader().journal(from, pattern::matches, JournalRead.MAX_RANGES);
+      JournalPage page =
+          shard
+              .reader()
+              .journal(
+                  from,
+                  subject -> pattern.matches(subject) && range.contains(subject),
+                  JournalRead.MAX_RANGES);
       if (page == null) {
         return completedFuture(
             MatchResponse.newBuilder()
@@ -124,7 +166,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
           .thenComposeAsync(
               quietUpTo -> {
                 timeout.cancel();
-                return follow(shard, pattern, page.next().atLeast(quietUpTo), false);
+                return follow(shard, pattern, range, page.next().atLeast(quietUpTo), false);
               },
               reads);
     } finally {

@@ -8,18 +8,21 @@ import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.DeliveryObserver;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.PatternIndex;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
@@ -55,13 +58,13 @@ public final class PatternDelivery {
   final Scheduler scheduler;
   final DeliveryObserver observer;
 
-  private final Shards shards;
+  final Shards shards;
   private final Matches here;
   private final Elsewhere elsewhere;
   private final AtomicLong waitingBroadcastBytes = new AtomicLong();
 
   // Which of the other replicas to ask. It moves on after each failure.
-  private final AtomicIntegerArray turns;
+  private final AtomicIntegerArray turns = new AtomicIntegerArray(Layout.MAX_SHARDS);
 
   // Guarded by "this".
   private final PatternIndex<PatternSubscription> subscriptions = new PatternIndex<>();
@@ -81,7 +84,6 @@ public final class PatternDelivery {
     this.clock = clock;
     this.scheduler = scheduler;
     this.observer = observer;
-    this.turns = new AtomicIntegerArray(shards.all().size());
   }
 
   /**
@@ -101,7 +103,11 @@ public final class PatternDelivery {
 
   private CompletableFuture<PatternPosition> position(Start start) {
     if (start instanceof Start.FromPosition resumed) {
-      return completedFuture(decode(resumed.position()));
+      PatternPosition position = decode(resumed.position());
+      // Another node may have learned of a split first. The shards know for certain.
+      return position.getShardsCount() <= shards.layout().count()
+          ? completedFuture(position)
+          : newest().thenApply(now -> requireWithin(position, now.getShardsCount()));
     }
     if (start instanceof Start.FromId) {
       throw new BrokerException(
@@ -109,17 +115,28 @@ public final class PatternDelivery {
           "from_id is for one subject; a pattern starts with new messages, the earliest ones, a time or a position",
           Map.of("field", "from_id"));
     }
+    if (start instanceof Start.New) {
+      return newest();
+    }
     ShardPosition atTime =
         Matches.toProto(
             JournalPosition.at(start instanceof Start.FromTime time ? time.millis() : 0));
+    return completedFuture(
+        PatternPosition.newBuilder()
+            .addAllShards(Collections.nCopies(shards.layout().count(), atTime))
+            .build());
+  }
+
+  /** Returns the position after everything that was acknowledged before the call. */
+  private CompletableFuture<PatternPosition> newest() {
+    return shards.withLayout(layout -> newest(layout.count()));
+  }
+
+  private CompletableFuture<PatternPosition> newest(int count) {
     List<CompletableFuture<ShardPosition>> parts =
-        shards.all().stream()
-            .map(
-                shard ->
-                    start instanceof Start.New
-                        ? read(MatchRequest.newBuilder().setShard(shard.number()).build())
-                            .thenApply(MatchResponse::getNext)
-                        : completedFuture(atTime))
+        IntStream.range(0, count)
+            .mapToObj(shard -> MatchRequest.newBuilder().setShard(shard).setShards(count).build())
+            .map(request -> read(request).thenApply(MatchResponse::getNext))
             .toList();
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
         .thenApply(
@@ -136,7 +153,12 @@ public final class PatternDelivery {
     } catch (InvalidProtocolBufferException e) {
       position = PatternPosition.getDefaultInstance(); // refused below
     }
-    if (position.getShardsCount() != shards.all().size()
+    return requireWithin(position, Layout.MAX_SHARDS);
+  }
+
+  private PatternPosition requireWithin(PatternPosition position, int maxShards) {
+    if (position.getShardsCount() < shards.layout().first()
+        || position.getShardsCount() > maxShards
         || !position.getShardsList().stream().allMatch(PatternDelivery::isValid)) {
       throw new BrokerException(
           Reason.START_INVALID,
@@ -175,10 +197,12 @@ public final class PatternDelivery {
             ? here.read(request)
             : elsewhere.read(members.get(Math.floorMod(turn, members.size())), request))
         .thenCompose(
-            answer ->
-                answer.hasRefusal()
-                    ? failedFuture(BrokerException.of(answer.getRefusal()))
-                    : completedFuture(answer))
+            answer -> {
+              shards.extendTo(answer.getShards());
+              return answer.hasRefusal()
+                  ? failedFuture(BrokerException.of(answer.getRefusal()))
+                  : completedFuture(answer);
+            })
         .exceptionallyCompose(
             failure -> {
               turns.compareAndSet(shard, turn, turn + 1);

@@ -4,6 +4,8 @@ import java.util.BitSet;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Layout;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
@@ -53,6 +55,7 @@ public final class PatternSubscription {
 
   /** Begins or continues, because the transport accepts more now. */
   public void onReady() {
+    followSplits();
     if (!started) {
       started = true;
       sendProgress();
@@ -63,17 +66,23 @@ public final class PatternSubscription {
         shard = idle.nextSetBit(shard + 1)) {
       idle.clear(shard);
       int number = shard;
+      HashRange range = range(shard);
       var unused =
           patterns
               .read(
                   MatchRequest.newBuilder()
                       .setShard(shard)
+                      .setShards(position.getShardsCount())
                       .setPattern(pattern.toString())
                       .setFrom(position.getShards(shard))
                       .build())
               .whenCompleteAsync(
                   (answer, failure) -> {
-                    if (failure == null) {
+                    followSplits();
+                    if (!range(number).equals(range)) {
+                      idle.set(number); // the new shard has begun where this read did
+                      onReady();
+                    } else if (failure == null) {
                       send(number, answer);
                     } else {
                       end(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE));
@@ -81,6 +90,22 @@ public final class PatternSubscription {
                   },
                   outbound.executor());
     }
+  }
+
+  /**
+   * Begins each new shard at the position in its parent. That is not beyond the split, and both
+   * have the same journal up to there.
+   */
+  private void followSplits() {
+    Layout layout = patterns.shards.layout();
+    for (int child = position.getShardsCount(); child < layout.count(); child++) {
+      position.addShards(position.getShards(layout.parentOf(child).number()));
+      idle.set(child);
+    }
+  }
+
+  private HashRange range(int shard) {
+    return new Layout(patterns.shards.layout().first(), position.getShardsCount()).range(shard);
   }
 
   private void send(int shard, MatchResponse answer) {

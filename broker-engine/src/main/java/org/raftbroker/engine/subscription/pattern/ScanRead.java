@@ -1,6 +1,7 @@
 package org.raftbroker.engine.subscription.pattern;
 
 import java.util.List;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -23,13 +24,15 @@ final class ScanRead {
 
   private final ReplicatedShard shard;
   private final SubjectPattern pattern;
+  private final HashRange range;
   private final ShardPosition.Builder position;
   private final MatchResponse.Builder answer = MatchResponse.newBuilder();
   private int left = Matches.MAX_BYTES;
 
-  ScanRead(ReplicatedShard shard, SubjectPattern pattern, ShardPosition from) {
+  ScanRead(ReplicatedShard shard, SubjectPattern pattern, HashRange range, ShardPosition from) {
     this.shard = shard;
     this.pattern = pattern;
+    this.range = range;
     this.position = from.toBuilder();
   }
 
@@ -59,7 +62,7 @@ final class ScanRead {
 
   MatchResponse messages() {
     // Clients keep positions, so this one may name any subject.
-    if (position.getNextId() > 0 && pattern.matches(Subject.accepted(position.getSubject()))) {
+    if (position.getNextId() > 0 && isWanted(Subject.accepted(position.getSubject()))) {
       read(Subject.accepted(position.getSubject()), position.getNextId());
     }
     List<KnownSubject> page =
@@ -69,12 +72,16 @@ final class ScanRead {
     for (int i = 0; i < page.size() && left > 0; i++) {
       Subject subject = page.get(i).subject();
       position.setSubject(subject.name()).setNextId(0);
-      if (pattern.matches(subject)) {
+      if (isWanted(subject)) {
         read(subject, shard.firstIdHere(subject, position.getTimeMillis()).join());
       }
     }
     boolean isOver = left > 0 && page.size() < PAGE;
     return answer.setNext(isOver ? Matches.toProto(end()) : position.build()).build();
+  }
+
+  private boolean isWanted(Subject subject) {
+    return pattern.matches(subject) && range.contains(subject);
   }
 
   private void read(Subject subject, long fromId) {

@@ -40,7 +40,7 @@ final class MatchesTest {
 
   MatchesTest(@TempDir Path directory) {
     leader = new LeaderOfOne(directory, JOURNAL_BYTES);
-    matches = new Matches(List.of(leader.shard), leader.timer);
+    matches = new Matches(leader.shards, leader.timer);
     leader.listen(changes -> matches.onApplied(0, changes.messages()));
   }
 

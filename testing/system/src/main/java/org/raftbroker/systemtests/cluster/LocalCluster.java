@@ -363,7 +363,14 @@ public final class LocalCluster implements AutoCloseable {
     Awaitility.await("every shard has a leader that all its replicas know")
         .atMost(START_BOUND)
         .pollInterval(POLL)
-        .until(() -> IntStream.range(0, shards()).allMatch(this::isAgreed));
+        .until(() -> IntStream.range(0, shardsNow()).allMatch(this::isAgreed));
+  }
+
+  /** Returns the number of shards, including those that splits have made. */
+  private int shardsNow() {
+    return IntStream.rangeClosed(1, size())
+        .flatMap(n -> replicas(n).stream().mapToInt(replica -> replica.getShard() + 1))
+        .reduce(shards(), Math::max);
   }
 
   private boolean isAgreed(int shard) {

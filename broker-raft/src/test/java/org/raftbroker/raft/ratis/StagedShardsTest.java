@@ -10,6 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.Layout;
 import org.raftbroker.raft.BackupSource.EncodedEntry;
 import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.CommandCodec;
@@ -19,7 +20,7 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-class StagedReplicaTest {
+class StagedShardsTest {
   private static final long FINALIZED_MILLIS = 2_000;
 
   @TempDir Path directory;
@@ -37,14 +38,19 @@ class StagedReplicaTest {
       EncodedEntry before = raising(1, FeatureLevel.supported(), FINALIZED_MILLIS - 1);
       EncodedEntry finalizing = raising(2, FeatureLevel.supported() + 1, FINALIZED_MILLIS);
 
-      try (StagedReplica replica = new StagedReplica(data, stores, 0, checkpoint)) {
-        replica.apply(before, FINALIZED_MILLIS - 1);
-        replica.apply(finalizing, FINALIZED_MILLIS - 1);
-        assertThat(replica.appliedIndex()).isEqualTo(1);
+      try (StagedShards shards = new StagedShards(data, stores, Layout.of(1))) {
+        shards.add(0, checkpoint);
+        shards.apply(0, before, FINALIZED_MILLIS - 1);
+        shards.apply(0, finalizing, FINALIZED_MILLIS - 1);
+        shards.finish(map -> map);
+        assertThat(SnapshotDirectory.latestIndex(data.staged(0).resolve("sm")))
+            .as("one entry, and the one that skips ids")
+            .isEqualTo(2);
       }
-      try (StagedReplica replica = new StagedReplica(data, stores, 0, checkpoint)) {
-        replica.apply(before, FINALIZED_MILLIS);
-        assertThatThrownBy(() -> replica.apply(finalizing, FINALIZED_MILLIS))
+      try (StagedShards shards = new StagedShards(data, stores, Layout.of(1))) {
+        shards.add(0, checkpoint);
+        shards.apply(0, before, FINALIZED_MILLIS);
+        assertThatThrownBy(() -> shards.apply(0, finalizing, FINALIZED_MILLIS))
             .hasMessageContaining("run a newer version");
       }
     }

@@ -1,0 +1,121 @@
+package org.raftbroker.cli;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.admin.ClusterDescription;
+import org.raftbroker.proto.admin.NodeDescription;
+import org.raftbroker.proto.admin.Replica;
+
+/**
+ * A doubling of the shards: whether it may begin, and how far it has come. Pure.
+ *
+ * @param shards how many there are afterwards
+ */
+record SplitPlan(int shards) implements MoveGoal {
+  /**
+   * Returns the doubling that is in progress, or else the next one; fails if that must not begin.
+   *
+   * @param wanted null for twice the current number
+   */
+  static SplitPlan of(ClusterView view, @Nullable Integer wanted) {
+    ClusterDescription map = view.map();
+    if (map == null || !view.isPlaced()) {
+      throw new Failure(
+          "UNAVAILABLE",
+          "REPLICA_UNAVAILABLE",
+          "no reachable node knows the cluster map yet",
+          ExitCode.UNAVAILABLE);
+    }
+    if (map.getTargetShards() == 0) {
+      throw refused("the nodes run a version that cannot split; upgrade them to 1.1 or later");
+    }
+    boolean isSplitting = map.getTargetShards() > map.getShardsCount() || pruning(view) > 0;
+    int shards = wanted != null ? wanted : map.getTargetShards() * (isSplitting ? 1 : 2);
+    if (!isSplitting && shards == 2 * map.getShardsCount()) {
+      List<String> obstacles = obstacles(view);
+      if (!obstacles.isEmpty()) {
+        throw refused("the shards cannot be split now: " + String.join("; ", obstacles));
+      }
+    }
+    return new SplitPlan(shards);
+  }
+
+  private static List<String> obstacles(ClusterView view) {
+    List<String> obstacles = new ArrayList<>();
+    for (ShardReplicas shard : view.shards()) {
+      unhealthy(shard).ifPresent(obstacles::add);
+    }
+    for (ClusterView.MemberView member : view.members()) {
+      NodeDescription node = member.description();
+      // Both halves share the store's files until each has rewritten its own part of them.
+      long needed =
+          node == null
+              ? 0
+              : node.getReplicasList().stream().mapToLong(Replica::getStoreBytes).sum();
+      if (node != null && node.getSpareDiskBytes() < needed) {
+        obstacles.add(
+            "%s has %s free beyond its reserve, but needs the size of its stores, %s; enlarge its disk, or remove messages"
+                .formatted(
+                    node.getNodeId(),
+                    Quantity.size(node.getSpareDiskBytes()),
+                    Quantity.size(needed)));
+      }
+    }
+    return obstacles;
+  }
+
+  /** Returns why a shard's leader does not split it now. */
+  private static Optional<String> unhealthy(ShardReplicas shard) {
+    if (shard.isMoving()) {
+      return Optional.of(shard.moves());
+    }
+    List<String> lacking =
+        shard.wanted().stream()
+            .filter(
+                id ->
+                    !shard.votes(id)
+                        || !shard.at(id).orElseThrow().replica().getProblem().isEmpty())
+            .toList();
+    if (!lacking.isEmpty()) {
+      return Optional.of(
+          "shard %s has no healthy replica on %s"
+              .formatted(shard.number(), String.join(", ", lacking)));
+    }
+    return shard.leader().isEmpty()
+        ? Optional.of("shard " + shard.number() + " has no leader")
+        : Optional.empty();
+  }
+
+  private static long pruning(ClusterView view) {
+    return view.shards().stream()
+        .filter(
+            shard -> shard.replicas().stream().anyMatch(placed -> placed.replica().getPruning()))
+        .count();
+  }
+
+  private static Failure refused(String why) {
+    return new Failure("FAILED_PRECONDITION", "SPLIT_REFUSED", why, ExitCode.REFUSED);
+  }
+
+  @Override
+  public String left(ClusterView view) {
+    ClusterDescription map = Objects.requireNonNull(view.map());
+    if (map.getShardsCount() < shards) {
+      int next = map.getShardsCount() - shards / 2;
+      return "splitting shard %s (%s of %s)%s"
+          .formatted(
+              next,
+              next + 1,
+              shards / 2,
+              view.shard(next).flatMap(SplitPlan::unhealthy).map(why -> ", but " + why).orElse(""));
+    }
+    long pruning = pruning(view);
+    if (pruning > 0) {
+      return "deleting the other half from " + Quantity.count(pruning, "shard");
+    }
+    return view.moving().isEmpty() && map.getMisplacedCount() == 0 ? "" : "spreading the replicas";
+  }
+}

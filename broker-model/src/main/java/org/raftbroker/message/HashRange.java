@@ -1,0 +1,47 @@
+package org.raftbroker.message;
+
+/**
+ * The subjects of one shard: those whose hash leaves the shard's number as its remainder. Pure.
+ *
+ * @param number from 0 to {@code modulus - 1}
+ */
+public record HashRange(int number, int modulus) {
+  /** Contains every subject. */
+  public static final HashRange ALL = new HashRange(0, 1);
+
+  public HashRange {
+    if (number < 0 || number >= modulus) {
+      throw new IllegalArgumentException(number + " is no remainder of " + modulus);
+    }
+  }
+
+  public boolean contains(Subject subject) {
+    return modulus == 1 || remainder(subject, modulus) == number;
+  }
+
+  /** Returns the half that a split leaves in the shard. */
+  public HashRange kept() {
+    return new HashRange(number, 2 * modulus);
+  }
+
+  /** Returns the half that a split moves to a new shard. */
+  public HashRange child() {
+    return new HashRange(number + modulus, 2 * modulus);
+  }
+
+  /**
+   * Divides a subject's hash: FNV-1a with MurmurHash3's finalizer. It spreads evenly and is the
+   * same in every version and on every node, which {@code String.hashCode} does not guarantee.
+   * Changing it would separate subjects from their messages.
+   */
+  static int remainder(Subject subject, int modulus) {
+    long hash = 0xcbf29ce484222325L;
+    for (byte b : subject.utf8()) {
+      hash = (hash ^ (b & 0xff)) * 0x100000001b3L;
+    }
+    hash ^= hash >>> 33;
+    hash *= 0xff51afd7ed558ccdL;
+    hash ^= hash >>> 33;
+    return (int) Long.remainderUnsigned(hash, modulus);
+  }
+}

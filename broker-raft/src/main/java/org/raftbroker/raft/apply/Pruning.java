@@ -1,0 +1,105 @@
+package org.raftbroker.raft.apply;
+
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.SplitState;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * One entry's step in deleting what a split has left of the other half's subjects. Neither the
+ * archive nor the groups' totals learn of it, because these subjects still exist in another shard.
+ *
+ * @param delete deletes the rows of a foreign subject that belong to no group
+ */
+record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState> delete) {
+  /** Subjects that one entry examines: some milliseconds. Must not differ between replicas. */
+  private static final int SUBJECTS = 1_000;
+
+  /** The same for dead letters, which are read with their bodies. */
+  private static final int DEAD_LETTERS = 256;
+
+  /** Returns the state after the step. */
+  SplitState next() {
+    SplitState split = view.split();
+    SplitState.Pruned from = split.pruned();
+    if (from == null || hasBacklogOf(split)) {
+      return split.prunedUpTo(from);
+    }
+    return split.prunedUpTo(from.group().isEmpty() ? subjects(from) : deadLetters(from));
+  }
+
+  /** Returns whether the archive's backlog may still name foreign subjects. */
+  private boolean hasBacklogOf(SplitState split) {
+    return !view.backlog(-1, 1, 1).stream().allMatch(run -> run.logIndex() > split.logIndex());
+  }
+
+  private SplitState.@Nullable Pruned subjects(SplitState.Pruned from) {
+    List<Subject> page = view.allSubjects(from.subject(), SUBJECTS);
+    for (Subject subject : page) {
+      if (isForeign(subject)) {
+        SubjectState state = delete.apply(subject);
+        edits.groupsOf(subject).forEach(group -> deleteWork(group, subject, state));
+      }
+    }
+    return page.size() == SUBJECTS
+        ? new SplitState.Pruned("", page.get(SUBJECTS - 1).name(), 0)
+        : groupAfter("");
+  }
+
+  private void deleteWork(Group group, Subject subject, SubjectState state) {
+    Cursor cursor = edits.cursor(group, subject);
+    if (edits.pending(group, subject) != null) {
+      edits.counts(group).backlog -= state.backlog(cursor);
+      edits.unschedule(group, subject);
+    }
+    if (cursor.isEmpty()) {
+      return;
+    }
+    edits.counts(group).stoppedSubjects -= cursor.isStopped() ? 1 : 0;
+    cursor
+        .open(0)
+        .filter(Cursor.Open::hasFailed)
+        .forEach(open -> edits.setReason(group, subject, open.id(), null));
+    if (cursor.mayBeResent(cursor.firstId())) {
+      edits.dropResent(group, subject, cursor.firstId(), state.lastId());
+    }
+    edits.put(group, subject, Cursor.decode(null));
+  }
+
+  private SplitState.@Nullable Pruned deadLetters(SplitState.Pruned from) {
+    Group group = edits.group(from.group());
+    if (group == null) {
+      return groupAfter(from.group());
+    }
+    List<LogDeadLetter> page = view.allDeadLetters(group, from.subject(), from.id(), DEAD_LETTERS);
+    for (LogDeadLetter letter : page) {
+      Subject subject = Subject.accepted(letter.getSubject());
+      if (isForeign(subject)) {
+        edits.replaceDeadLetter(group, subject, letter.getId(), null);
+      }
+    }
+    LogDeadLetter last = page.size() == DEAD_LETTERS ? page.get(DEAD_LETTERS - 1) : null;
+    return last == null
+        ? groupAfter(group.name())
+        : new SplitState.Pruned(group.name(), last.getSubject(), last.getId());
+  }
+
+  /** Returns the beginning of the next group that has dead letters; null if there is none. */
+  private SplitState.@Nullable Pruned groupAfter(String name) {
+    return view.groups(name, Integer.MAX_VALUE).stream()
+        .filter(group -> group.progress().deadLetters() > 0)
+        .findFirst()
+        .map(group -> new SplitState.Pruned(group.name(), "", 0))
+        .orElse(null);
+  }
+
+  private boolean isForeign(Subject subject) {
+    return !view.split().range().contains(subject);
+  }
+}

@@ -1,0 +1,67 @@
+package org.raftbroker.raft.ratis;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
+import org.apache.ratis.protocol.RaftPeer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.raft.RaftState;
+import org.raftbroker.raft.Splitter;
+import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+
+/**
+ * A replica's regular work for splits. Before its turn, it writes its buffers to files, so that
+ * little is left to write while publishes wait. As the leader, it lets the {@link Splitter} begin
+ * once all voters can take part. One thread calls {@link #step}, which blocks.
+ */
+final class SplitUpkeep {
+  /** An up-to-date replica may lack so many entries: what a busy shard commits in a moment. */
+  private static final long MAX_LAG_ENTRIES = 1_000;
+
+  /** Time for the followers to learn that their turn has come, and to write their buffers. */
+  private static final long NOTICE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  private static final long ENTRY_SECONDS = 10;
+
+  private final RatisReplica replica;
+  private final Splitter splitter;
+  private long notReadyNanos = System.nanoTime();
+
+  SplitUpkeep(RatisReplica replica, Splitter splitter) {
+    this.replica = replica;
+    this.splitter = splitter;
+  }
+
+  /** Takes the next step, and returns whether another one can follow at once. */
+  boolean step(@Nullable ClusterMap map)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    RocksShardStore store = replica.reader.store();
+    boolean isNext = map != null && splitter.isNext(map.targetShards());
+    if (isNext && store != null) {
+      store.flushIfWorthwhile();
+    }
+    if (map == null || !isNext || !isSettled(map.placement(replica.number))) {
+      notReadyNanos = System.nanoTime();
+    } else if (System.nanoTime() - notReadyNanos > NOTICE_NANOS) {
+      Map<String, String> voters =
+          replica.peers.of(map.placement(replica.number)).stream()
+              .collect(Collectors.toMap(peer -> peer.getId().toString(), RaftPeer::getAddress));
+      splitter.splitIfNext(map.targetShards(), voters).get(ENTRY_SECONDS, TimeUnit.SECONDS);
+    }
+    return splitter.pruneSome().get(ENTRY_SECONDS, TimeUnit.SECONDS);
+  }
+
+  private boolean isSettled(List<String> placement) {
+    RaftState state = replica.isIntact() && replica.log.leads() ? replica.log.raftState() : null;
+    return state != null
+        && state.voters().equals(Set.copyOf(placement))
+        && state.formerVoters().isEmpty()
+        && replica.health.isEveryVoterWell()
+        && replica.group.largestLag(placement::contains) < MAX_LAG_ENTRIES;
+  }
+}

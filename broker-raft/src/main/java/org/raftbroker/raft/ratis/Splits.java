@@ -1,0 +1,160 @@
+package org.raftbroker.raft.ratis;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
+import org.raftbroker.raft.command.Command.SplitShard;
+import org.raftbroker.raft.command.Entry;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes this node's replicas of new shards. Each replica of the parent copies its own store at the
+ * entry that splits it, so the new shard has all its copies from the start, and nothing crosses the
+ * network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links.
+ *
+ * <p>The new replica is durable before the parent's store has the entry. After a crash, the entry
+ * is therefore applied again unless the new replica exists. Any thread.
+ */
+final class Splits {
+  private static final Logger log = LoggerFactory.getLogger(Splits.class);
+
+  /** After this time, the new shard elects a leader by itself. */
+  private static final long CAMPAIGN_MILLIS = 1_500;
+
+  private final DataDirectory data;
+  private final ReplicatedShard.Shared shared;
+  private final Executor campaigns;
+  private final Node node;
+
+  // Guarded by this, which also keeps others away from the staging directory.
+  private boolean isClosed;
+
+  /** The node's shards. */
+  interface Node {
+    ReplicatedShards shards();
+
+    RatisReplica replica(int shard);
+
+    void start(RatisReplica replica);
+  }
+
+  Splits(DataDirectory data, ReplicatedShard.Shared shared, Node node) {
+    this.data = data;
+    this.shared = shared;
+    this.node = node;
+    this.campaigns = task -> RatisNode.daemon("campaign").newThread(task).start();
+  }
+
+  /** Learns of the splits that gave a store its subjects. Call it before the store is read. */
+  void learn(HashRange stored) {
+    if (stored.modulus() > node.shards().layout().first()) {
+      node.shards().extendTo(stored.number() % (stored.modulus() / 2) + stored.modulus() / 2 + 1);
+    }
+  }
+
+  /**
+   * Makes and starts the new replica, if this node should have it. Runs on the parent's apply
+   * thread, before its store has the entry.
+   */
+  void makeChild(RatisReplica parent, RocksShardStore store, Entry entry, SplitShard split) {
+    long beganNanos = System.nanoTime();
+    int child = split.range().child().number();
+    try {
+      // An arriving replica may be on a new disk, whose predecessor has voted in the new shard.
+      if (parent.isArriving() || !split.voters().containsKey(shared.selfId())) {
+        var unused = data.bootstrap().claim(child, Map.of());
+      } else if (stageAndStart(parent, store, entry, split) && parent.log.leads()) {
+        campaigns.execute(() -> campaign(node.replica(child), split, entry));
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot make shard " + child, e);
+    }
+    node.shards().extendTo(child + 1);
+    log.atInfo()
+        .addKeyValue("shard", parent.number)
+        .addKeyValue("newShard", child)
+        .addKeyValue("millis", TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNanos))
+        .log("shard split");
+  }
+
+  private synchronized boolean stageAndStart(
+      RatisReplica parent, RocksShardStore store, Entry entry, SplitShard split)
+      throws IOException {
+    int child = split.range().child().number();
+    if (data.bootstrap().hasHad(child)) {
+      return false;
+    }
+    try (StagedReplica staged = StagedReplica.splitFrom(data, parent.stores, store, entry)) {
+      staged.writeSnapshot();
+    }
+    if (!data.bootstrap().claim(child, split.voters())) {
+      SnapshotDirectory.deleteTree(data.staged(child));
+      return false;
+    }
+    if (!isClosed) { // otherwise it starts with the node; Ratis would deadlock now
+      parent.peers.learnUnknown(split.voters());
+      node.shards().prepare(child + 1);
+      node.start(node.replica(child));
+    }
+    return !isClosed;
+  }
+
+  /**
+   * Records that a shard's replica is not made from its parent, because it will arrive. Returns
+   * false if it has just been made.
+   */
+  synchronized boolean forgo(int child) throws IOException {
+    return data.bootstrap().claim(child, Map.of()) || !node.replica(child).isHere();
+  }
+
+  /** Begins the first election as soon as it can be won, because publishes are waiting. */
+  private void campaign(RatisReplica child, SplitShard split, Entry entry) {
+    Set<String> running = new HashSet<>(Set.of(shared.selfId()));
+    BooleanSupplier hasMajority =
+        () -> {
+          split.voters().keySet().stream()
+              .filter(id -> !running.contains(id) && runs(id, child.number))
+              .forEach(running::add);
+          return running.size() > split.voters().size() / 2;
+        };
+    try {
+      if (RaftGroupHandle.await(hasMajority, CAMPAIGN_MILLIS)) {
+        child.group.campaign(TermIndex.valueOf(entry.term(), entry.logIndex()));
+      }
+    } catch (IOException e) {
+      log.atDebug().setCause(e).addKeyValue("shard", child.number).log("no early election");
+    }
+  }
+
+  private boolean runs(String memberId, int shard) {
+    try {
+      var state = shared.peers().replica(memberId, shard).raftState();
+      return state.orTimeout(100, TimeUnit.MILLISECONDS).handle((is, why) -> why == null).join();
+    } catch (RuntimeException unreachable) {
+      return false;
+    }
+  }
+
+  /** Deletes what restores and splits have left, unless a replica has yet to start from it. */
+  synchronized void clearStaging() throws IOException {
+    if (data.bootstrap().pending().isEmpty()) {
+      SnapshotDirectory.deleteTree(data.staging());
+    }
+  }
+
+  /** Starts no more replicas. */
+  synchronized void close() {
+    isClosed = true;
+  }
+}
