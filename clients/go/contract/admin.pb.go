@@ -317,9 +317,11 @@ type NodeDescription struct {
 	Subscriptions int64      `protobuf:"varint,8,opt,name=subscriptions,proto3" json:"subscriptions,omitempty"`
 	Activity      *Activity  `protobuf:"bytes,9,opt,name=activity,proto3" json:"activity,omitempty"`
 	// Why the node is not ready, and what else does not work, such as full disks; the same text as /readyz.
-	Problems      []string `protobuf:"bytes,10,rep,name=problems,proto3" json:"problems,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Problems []string `protobuf:"bytes,10,rep,name=problems,proto3" json:"problems,omitempty"`
+	// Why the node has no replica, as text for people. Empty if it has one. This is not a problem: the node can still serve clients.
+	NoReplicaReason string `protobuf:"bytes,40,opt,name=no_replica_reason,json=noReplicaReason,proto3" json:"no_replica_reason,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *NodeDescription) Reset() {
@@ -420,6 +422,13 @@ func (x *NodeDescription) GetProblems() []string {
 		return x.Problems
 	}
 	return nil
+}
+
+func (x *NodeDescription) GetNoReplicaReason() string {
+	if x != nil {
+		return x.NoReplicaReason
+	}
+	return ""
 }
 
 // What a node has done for its own clients since it started. Two readings give a rate. Prometheus has all of this and more.
@@ -5865,7 +5874,7 @@ var File_raftbroker_admin_proto protoreflect.FileDescriptor
 const file_raftbroker_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x16raftbroker/admin.proto\x12\fbroker.admin\"\x15\n" +
-	"\x13DescribeNodeRequest\"\xf9\x02\n" +
+	"\x13DescribeNodeRequest\"\xa5\x03\n" +
 	"\x0fNodeDescription\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x18\n" +
@@ -5877,7 +5886,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\rsubscriptions\x18\b \x01(\x03R\rsubscriptions\x122\n" +
 	"\bactivity\x18\t \x01(\v2\x16.broker.admin.ActivityR\bactivity\x12\x1a\n" +
 	"\bproblems\x18\n" +
-	" \x03(\tR\bproblems\"\xd1\x02\n" +
+	" \x03(\tR\bproblems\x12*\n" +
+	"\x11no_replica_reason\x18( \x01(\tR\x0fnoReplicaReason\"\xd1\x02\n" +
 	"\bActivity\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x1c\n" +
 	"\tpublished\x18\x02 \x01(\x03R\tpublished\x12'\n" +

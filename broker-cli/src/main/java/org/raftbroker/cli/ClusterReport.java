@@ -39,12 +39,29 @@ final class ClusterReport {
     lines.addAll(members(view).take());
     lines.add("");
     lines.addAll(shards(view).take());
-    if (!problems.isEmpty()) {
-      lines.add("");
-      lines.add("problems:");
-      problems.forEach(problem -> lines.add("  " + problem));
-    }
+    addSection(lines, "notes:", notes(view));
+    addSection(lines, "problems:", problems);
     return lines;
+  }
+
+  private static void addSection(List<String> lines, String title, List<String> items) {
+    if (!items.isEmpty()) {
+      lines.add("");
+      lines.add(title);
+      items.forEach(item -> lines.add("  " + item));
+    }
+  }
+
+  private static List<String> notes(ClusterView view) {
+    List<String> notes = new ArrayList<>();
+    for (MemberView member : view.members()) {
+      NodeDescription node = member.description();
+      if (node != null && !node.getNoReplicaReason().isEmpty()) {
+        notes.add(
+            "member " + member.member().getId() + " has no replica: " + node.getNoReplicaReason());
+      }
+    }
+    return notes;
   }
 
   private static TextTable members(ClusterView view) {
@@ -165,6 +182,9 @@ final class ClusterReport {
     json.put("follows", view.count(member, Replica.Role.FOLLOWER));
     json.put("learns", view.count(member, Replica.Role.LEARNER));
     json.put("subscriptions", node.getSubscriptions());
+    if (!node.getNoReplicaReason().isEmpty()) {
+      json.put("noReplicaReason", node.getNoReplicaReason());
+    }
     return json;
   }
 

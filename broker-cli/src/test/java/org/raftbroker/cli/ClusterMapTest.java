@@ -27,7 +27,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void aClusterAtRestHasNothingToSay() {
+  void aClusterAtRestHasNoProblems() {
     Ctl run = ctl("cluster");
 
     assertThat(run.lines().get(0)).isEqualTo("cluster local: 5 members, 2 shards, no problems");
@@ -37,6 +37,18 @@ class ClusterMapTest {
         .anyMatch(line -> line.matches("n1 .* http:1 +active +up .*"))
         // It should have no replica, so it does not have to be ready.
         .anyMatch(line -> line.matches("n5 .* active +not ready .*"));
+  }
+
+  @Test
+  void aMemberWithoutAReplicaIsANoteAndNoProblem() {
+    Ctl run = ctl("cluster", "--check");
+    JsonArray members = json().getAsJsonArray("members");
+
+    assertThat(run.exitCode()).isZero();
+    assertThat(run.lines()).endsWith("notes:", "  member n5 has no replica: none is placed here");
+    assertThat(members.get(3).getAsJsonObject().has("noReplicaReason")).isFalse();
+    assertThat(members.get(4).getAsJsonObject().get("noReplicaReason").getAsString())
+        .isEqualTo("none is placed here");
   }
 
   @Test

@@ -134,6 +134,9 @@ final class MemoryCluster {
                 .setArchivedIndex(-1));
       }
     }
+    if (node.getReplicasCount() == 0) {
+      node.setNoReplicaReason("none is placed here");
+    }
     return node.setReady(node.getReplicasCount() > 0).build();
   }
 

@@ -109,6 +109,9 @@ public record AdminService(
         node.addReplicas(replica(status));
       }
     }
+    if (node.getReplicasCount() == 0) {
+      node.setNoReplicaReason(cluster.noReplicaReason(node.getNodeId()));
+    }
     return CompletableFuture.completedFuture(node.build());
   }
 

@@ -14,6 +14,7 @@ import org.raftbroker.proto.admin.ShardPlacement;
 import org.raftbroker.raft.placement.ClusterChange;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
+import org.raftbroker.raft.placement.EmptyMember;
 import org.raftbroker.raft.placement.Rebalance;
 import org.raftbroker.raft.placement.Upgrade;
 import org.raftbroker.server.cluster.CurrentMap;
@@ -29,6 +30,13 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
             AdminGrpc.getDescribeClusterMethod(),
             requiring(Action.MONITOR, request -> CompletableFuture.completedFuture(description())))
         .audited(AdminGrpc.getChangeClusterMethod(), requiring(Action.ADMINISTER, this::change));
+  }
+
+  /** Returns why a member that has no replica has none. */
+  String noReplicaReason(String memberId) {
+    return current.isKnown()
+        ? EmptyMember.reason(current.map(), memberId)
+        : "it does not know the cluster map yet";
   }
 
   private CompletableFuture<ClusterDescription> change(ChangeClusterRequest request) {

@@ -53,13 +53,14 @@ export class Overview {
     ], (row) => row.shard, "This node does not know any shards yet.");
     this.events = el("ol", {class: "events"});
     this.silence = el("p", {class: "problem", role: "status", hidden: true});
+    this.noReplica = el("p", {id: "no-replica", class: "hint", hidden: true});
     this.level = el("p", {class: "hint"});
     this.about = el("p", {class: "hint"});
     this.element = el("div", {},
       el("h1", {class: "unseen"}, "Overview"),
       this.silence, tiles,
       el("div", {class: "charts"}, this.charts.map((chart) => chart.element)),
-      el("section", {class: "card", "aria-labelledby": "nodes-title"}, el("h2", {id: "nodes-title"}, "Nodes"), this.nodes.element, this.level),
+      el("section", {class: "card", "aria-labelledby": "nodes-title"}, el("h2", {id: "nodes-title"}, "Nodes"), this.nodes.element, this.noReplica, this.level),
       el("section", {class: "card", "aria-labelledby": "shards-title"}, el("h2", {id: "shards-title"}, "Shards"), this.shards.element),
       el("section", {class: "card", "aria-labelledby": "events-title"}, el("h2", {id: "events-title"}, "Recent changes"), this.events),
       this.about);
@@ -132,6 +133,9 @@ export class Overview {
       leads: shards.filter((shard) => shard.leader === member.id).length,
       replicas: shards.filter((shard) => shard.replicas.some((other) => other.id === member.id)).length,
     })));
+    const empty = nodes.filter((each) => each.noReplicaReason).map((each) => `${each.nodeId} has no replica: ${each.noReplicaReason}.`);
+    setText(this.noReplica, empty.sort().join("\n"));
+    show(this.noReplica, empty.length > 0);
     setText(this.level, levelOf(cluster));
     this.shards.update(shards);
     setText(this.about, `RaftBroker ${node.version}. ${node.nodeId} has been running for ${span(Date.now() - Number(node.startedAtMillis))}.`

@@ -34,6 +34,7 @@ import org.raftbroker.proto.PublishBatchRequest;
 import org.raftbroker.proto.PublishBatchResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
+import org.raftbroker.proto.admin.ChangeClusterRequest;
 import org.raftbroker.proto.admin.DescribeGroupRequest;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
@@ -138,6 +139,32 @@ class ConsoleTest {
     screenshot("overview");
     browser.scheme("dark");
     screenshot("overview-dark");
+  }
+
+  @Test
+  void aNodeWithoutAReplicaSaysWhy() {
+    open(1, "/");
+    awaitAllUp();
+
+    change(ChangeClusterRequest.newBuilder().setDrain("n3"));
+    try {
+      await(
+          "a note", () -> browser.text("#no-replica").contains("n3 has no replica: it is drained"));
+      assertThat(browser.text("#no-replica")).doesNotContain("n1", "n2");
+      browser.script("document.querySelector('#no-replica').scrollIntoView({block: 'center'})");
+      screenshot("no-replica");
+      browser.screen(360, 740, true);
+      assertFitsAPhoneAndIsLegible("phone-no-replica");
+    } finally {
+      change(ChangeClusterRequest.newBuilder().setActivate("n3"));
+      cluster.awaitSpreadOver(3);
+    }
+
+    await("the note goes", () -> !text().contains("has no replica"));
+  }
+
+  private static void change(ChangeClusterRequest.Builder change) {
+    var unused = cluster.client(1).admin(BOUND).changeCluster(change.build());
   }
 
   /**

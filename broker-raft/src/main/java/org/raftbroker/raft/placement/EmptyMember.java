@@ -1,0 +1,48 @@
+package org.raftbroker.raft.placement;
+
+/** Explains to an operator why a member has no replica. Pure. */
+public final class EmptyMember {
+  private static final int MAX_SHARDS = 64;
+
+  private EmptyMember() {}
+
+  /** Returns the reason, and the remedy if one is needed. The member must have no replica now. */
+  public static String reason(ClusterMap map, String memberId) {
+    ClusterMember member = map.member(memberId);
+    if (member == null) {
+      return "it has not joined the cluster yet, or was removed";
+    }
+    return switch (member.state()) {
+      case ACTIVE -> ofActive(map, memberId);
+      case DRAINING ->
+          "it is drained; \"brokerctl cluster activate %s\" lets it have replicas again"
+              .formatted(memberId);
+      case LEAVING -> "it is being removed";
+    };
+  }
+
+  private static String ofActive(ClusterMap map, String memberId) {
+    if (map.isUsed(memberId)) {
+      return "one is on its way";
+    }
+    if (map.withPlacements(Placement.of(map)).isUsed(memberId)) {
+      return map.paused()
+          ? "moves are paused; it will get one after \"brokerctl cluster resume\""
+          : "it will get one when earlier moves have finished";
+    }
+    int shards = map.placements().size();
+    String tooFew =
+        "the cluster has more active members (%s) than replicas (%s with %s)"
+            .formatted(
+                map.activeMembers().size(),
+                count(shards, "shard"),
+                count(map.replicas(), "replica") + (shards == 1 ? "" : " each"));
+    return 2 * shards <= MAX_SHARDS
+        ? tooFew + "; \"brokerctl cluster split\" doubles the shards"
+        : tooFew + ", and a split would exceed the limit of " + MAX_SHARDS + " shards";
+  }
+
+  private static String count(int number, String noun) {
+    return number + " " + noun + (number == 1 ? "" : "s");
+  }
+}
