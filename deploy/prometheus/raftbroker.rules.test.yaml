@@ -566,6 +566,30 @@ tests:
       - {alertname: RaftBrokerLeadersUnbalanced, eval_time: 15m, exp_alerts: []}
       - {alertname: RaftBrokerLeadersUnbalanced, eval_time: 50m, exp_alerts: []}
 
+  - name: "RaftBrokerLeaderBusy: busy for 60 % of the time, also after another node has taken over"
+    interval: 1m
+    input_series:
+      - {series: 'broker_shard_busy_seconds_total{job="raftbroker", instance="n1:1", shard="1"}', values: '0+36x10 360x20'}
+      - {series: 'broker_shard_busy_seconds_total{job="raftbroker", instance="n2:1", shard="1"}', values: '0x10 36+36x20'}
+    alert_rule_test:
+      - {alertname: RaftBrokerLeaderBusy, eval_time: 14m, exp_alerts: []}
+      - alertname: RaftBrokerLeaderBusy
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, shard: "1"}
+            exp_annotations:
+              summary: "The leader of shard 1 of raftbroker is near its limit"
+              description: "Its log entries have grown to half of their largest size or more. With more load, publishes will queue."
+              runbook: "docs/operations.md#a-leader-is-near-its-limit"
+  - name: "RaftBrokerLeaderBusy: two shards that are busy for 40 % of the time; a burst of five minutes"
+    interval: 1m
+    input_series:
+      - {series: 'broker_shard_busy_seconds_total{job="raftbroker", instance="n1:1", shard="0"}', values: '0+24x30'}
+      - {series: 'broker_shard_busy_seconds_total{job="raftbroker", instance="n1:1", shard="1"}', values: '0+24x30'}
+      - {series: 'broker_shard_busy_seconds_total{job="raftbroker", instance="n2:1", shard="2"}', values: '0x14 0+180x5 900x10'}
+    alert_rule_test:
+      - {alertname: RaftBrokerLeaderBusy, eval_time: 22m, exp_alerts: []}
+
   # --- Clients -------------------------------------------------------------------------------------------------------
 
   - name: "RaftBrokerPublishSlow: all publishes take between half a second and a second"
@@ -810,6 +834,35 @@ tests:
       - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n3:1"}', values: '0x200'}
     alert_rule_test:
       - {alertname: RaftBrokerDiskFills, eval_time: 3h, exp_alerts: []}
+
+  - name: "RaftBrokerStoresOutgrowDisk: two stores have 40 GiB together, and 59 GiB are free above the reserve"
+    interval: 1m
+    input_series:
+      - {series: 'broker_store_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '21474836480x90'}
+      - {series: 'broker_store_bytes{job="raftbroker", instance="n1:1", shard="1"}', values: '21474836480x90'}
+      - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '65498251264x90'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n1:1"}', values: '2147483648x90'}
+    alert_rule_test:
+      - {alertname: RaftBrokerStoresOutgrowDisk, eval_time: 55m, exp_alerts: []}
+      - alertname: RaftBrokerStoresOutgrowDisk
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
+            exp_annotations:
+              summary: "The shards on n1:1 are getting too large for its disk"
+              description: "Their stores have 40GiB. A split needs as much free space, and little or none would be left."
+              runbook: "docs/operations.md#shards-outgrow-a-disk"
+  - name: "RaftBrokerStoresOutgrowDisk: 38 GiB on each node, and 60 GiB are free above the reserve"
+    interval: 1m
+    input_series:
+      - {series: 'broker_store_bytes{job="raftbroker", instance="n1:1", shard="0"}', values: '40802189312x90'}
+      - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n1:1"}', values: '66571993088x90'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n1:1"}', values: '2147483648x90'}
+      - {series: 'broker_store_bytes{job="raftbroker", instance="n2:1", shard="0"}', values: '40802189312x90'}
+      - {series: 'broker_disk_free_bytes{job="raftbroker", instance="n2:1"}', values: '66571993088x90'}
+      - {series: 'broker_disk_reserve_bytes{job="raftbroker", instance="n2:1"}', values: '2147483648x90'}
+    alert_rule_test:
+      - {alertname: RaftBrokerStoresOutgrowDisk, eval_time: 65m, exp_alerts: []}
 
   - name: "RaftBrokerDiskAlmostFull: 5 % are free"
     interval: 1m

@@ -252,6 +252,16 @@ groups:
           summary: One node of {{ $labels.job }} leads more shards than another
           description: It leads {{ $value }} more. The nodes should spread leaders automatically, but have not done so for half an hour.
           runbook: docs/operations.md#leaders-are-not-spread
+      # The mean number of large entries in flight, from 0 to 3. The sum follows the leader from node to node.
+      - alert: RaftBrokerLeaderBusy
+        expr: sum by (job, shard) (rate(broker_shard_busy_seconds_total[5m])) > 0.5
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The leader of shard {{ $labels.shard }} of {{ $labels.job }} is near its limit
+          description: Its log entries have grown to half of their largest size or more. With more load, publishes will queue.
+          runbook: docs/operations.md#a-leader-is-near-its-limit
 
   - name: raftbroker-clients
     rules:
@@ -404,6 +414,18 @@ groups:
           summary: The disk of {{ $labels.instance }} will be full within a day
           description: "{{ $value | humanizePercentage }} are free. At the rate of the last six hours, it will be full within a day."
           runbook: docs/operations.md#the-disk-is-full
+      # A split needs as much free space as the stores have. This fires at about 40 % of the disk, and they can grow by a quarter more.
+      - alert: RaftBrokerStoresOutgrowDisk
+        expr: >-
+          sum by (job, instance) (broker_store_bytes)
+          > on (job, instance) (broker_disk_free_bytes - broker_disk_reserve_bytes) * 2 / 3
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: The shards on {{ $labels.instance }} are getting too large for its disk
+          description: Their stores have {{ $value | humanize1024 }}B. A split needs as much free space, and little or none would be left.
+          runbook: docs/operations.md#shards-outgrow-a-disk
       - alert: RaftBrokerDiskAlmostFull
         expr: job_instance:broker_disk_free_bytes:ratio < 0.1
         for: 5m

@@ -115,6 +115,7 @@ public final class BrokerMetrics
               BrokerGrpc.getServiceDescriptor(),
               AdminGrpc.getServiceDescriptor(),
               PeerGrpc.getServiceDescriptor()));
+  private final LeaderLoad leaderLoad = new LeaderLoad(registry);
   private final ProcessMetrics process = new ProcessMetrics(registry);
 
   public BrokerMetrics() {
@@ -315,6 +316,7 @@ public final class BrokerMetrics
     commitMessages.record(messages);
     commitBytes.record(bytes);
     commitDuration.record(nanos, TimeUnit.NANOSECONDS);
+    leaderLoad.onCommitted(shard, messages, bytes, nanos);
   }
 
   @Override

@@ -107,6 +107,19 @@ class BrokerMetricsTest {
   }
 
   @Test
+  void onlyEntriesThatAreAtLeastHalfFullMakeALeaderBusy() {
+    metrics.onCommitted(0, 2047, (256 << 10) - 1, 1000 * MILLISECOND);
+    metrics.onCommitted(5, 1, 256 << 10, 250 * MILLISECOND);
+    metrics.onCommitted(5, 2048, 100_000, 500 * MILLISECOND);
+
+    assertThat(lines("broker_shard_busy"))
+        .containsExactly(
+            "# TYPE broker_shard_busy_seconds_total counter",
+            "broker_shard_busy_seconds_total{shard=\"0\"} 0.0",
+            "broker_shard_busy_seconds_total{shard=\"5\"} 0.75");
+  }
+
+  @Test
   void batchesOfGroupCommitAreMeasured() {
     metrics.onCommitted(0, 1, 300, MILLISECOND);
     metrics.onCommitted(2, 400, 120_000, 20 * MILLISECOND);
