@@ -390,6 +390,7 @@ def upgrade_and_rollback(installation):
     """Old, new, old, new, finalize. Comes last, because the old image cannot run afterwards."""
     old = installation.file.read_text()
     new = old + {"helm": "image: {tag: next}\n", "kustomize": "images: [{name: raftbroker, newTag: next}]\n"}[installation.tool]
+    level = json.loads(brokerctl("--output json cluster"))["upgrade"]["targetLevel"]
 
     def upgrade():
         installation.apply(new)
@@ -402,7 +403,7 @@ def upgrade_and_rollback(installation):
     require("-next" not in await_nodes(3), "a node has the new version")
     upgrade()
     page("finalize")
-    require("feature level 2" in await_nodes(3), "the level has not risen")
+    require(f"feature level {level + 1}" in await_nodes(3), "the level has not risen")
 
 
 STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]

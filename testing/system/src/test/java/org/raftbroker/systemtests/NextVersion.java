@@ -1,6 +1,8 @@
 package org.raftbroker.systemtests;
 
 import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
@@ -19,7 +21,6 @@ import javax.tools.ToolProvider;
  * <p>Uses only the JDK, so that {@code testing/kubernetes/prepare} can run this file on an image.
  */
 final class NextVersion {
-  static final int LEVEL = 2;
   static final String SUBJECT = "next.level";
   static final String SUFFIX = "-next";
 
@@ -50,23 +51,38 @@ final class NextVersion {
     return home.resolve("bin/broker-server");
   }
 
+  /** Returns the highest feature level that the server in a directory of libraries supports. */
+  private static int supportedLevel(Path lib) throws IOException {
+    URL[] model = {jar(lib, "broker-model").toUri().toURL()};
+    try (URLClassLoader loader = new URLClassLoader(model, null)) {
+      return (int)
+          loader
+              .loadClass("org.raftbroker.message.FeatureLevel")
+              .getMethod("supported")
+              .invoke(null);
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException("cannot read the feature level of " + model[0], e);
+    }
+  }
+
   private void changeAll() throws IOException {
+    int level = supportedLevel(lib) + 1;
     change(
         "broker-model",
         "message/FeatureLevel",
         "public static int supported() {",
-        "if (true) return " + LEVEL + ";");
+        "if (true) return " + level + ";");
     change(
         "broker-raft",
         "raft/command/Command",
         "record ReserveIds(Subject subject, int count) implements SubjectCommand {",
         "public int minLevel() { return subject.name().equals(\"%s\") ? %s : 1; }"
-            .formatted(SUBJECT, LEVEL));
+            .formatted(SUBJECT, level));
     change(
         "broker-raft",
         "raft/command/CommandCodec",
         "Command command = submission.command();",
-        "if (command.minLevel() == %s) proto.setUnknownFields(%s);".formatted(LEVEL, NEW_FIELD),
+        "if (command.minLevel() == %s) proto.setUnknownFields(%s);".formatted(level, NEW_FIELD),
         "T known(T proto) {",
         "if (proto.getUnknownFields().equals(%s)) return proto;".formatted(NEW_FIELD));
     change(
@@ -95,12 +111,7 @@ final class NextVersion {
     if (ToolProvider.getSystemJavaCompiler().run(null, null, null, arguments) != 0) {
       throw new IllegalStateException("the changed " + name + " does not compile");
     }
-    Path jar =
-        files(lib).stream()
-            .filter(file -> file.getFileName().toString().startsWith(module + "-"))
-            .findFirst()
-            .orElseThrow();
-    try (FileSystem content = FileSystems.newFileSystem(jar)) {
+    try (FileSystem content = FileSystems.newFileSystem(jar(lib, module))) {
       for (Path file : files(classes)) {
         Files.copy(
             file,
@@ -108,6 +119,13 @@ final class NextVersion {
             StandardCopyOption.REPLACE_EXISTING);
       }
     }
+  }
+
+  private static Path jar(Path lib, String module) throws IOException {
+    return files(lib).stream()
+        .filter(file -> file.getFileName().toString().startsWith(module + "-"))
+        .findFirst()
+        .orElseThrow();
   }
 
   private static void copyFiles(Path from, Path to) throws IOException {

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.client.BrokerClient;
+import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
@@ -47,8 +48,6 @@ class RollingUpgradeTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
   private static final ByteString FILLER = ByteString.copyFrom(new byte[512 << 10]);
   private static final String GROUP = "billing";
-  private static final String TOO_OLD =
-      "has feature level 2, but this version of RaftBroker supports only up to level 1";
 
   private static final String SMALL_LOG =
       """
@@ -61,10 +60,20 @@ class RollingUpgradeTest {
   @TempDir Path directory;
 
   private LocalCluster cluster;
+  private int oldLevel;
+  private int nextLevel;
 
   @BeforeEach
   void startCluster() {
     cluster = own.start(new ClusterSpec(3, 1, SMALL_LOG), directory);
+    await().atMost(BOUND).until(() -> hasReachedItsLevel(cluster.describeCluster(1)));
+    oldLevel = cluster.describeCluster(1).getLevel();
+    nextLevel = oldLevel + 1;
+  }
+
+  /** A new cluster begins at the first level, and rises to that of its program by itself. */
+  private static boolean hasReachedItsLevel(ClusterDescription map) {
+    return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
   }
 
   @Test
@@ -84,19 +93,22 @@ class RollingUpgradeTest {
       replace(next, 2, 3);
       await().atMost(BOUND).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
       assertThat(brokerctl("cluster"))
-          .contains("all members support level 2; rollback possible until 2", NextVersion.SUFFIX);
+          .contains(
+              "all members support level " + nextLevel + "; rollback possible until 2",
+              NextVersion.SUFFIX);
       assertThatThrownBy(() -> client.reserve(NextVersion.SUBJECT, 1).join())
           .hasMessageContaining("brokerctl cluster finalize");
 
       replaceAfterTheLogIsGone(1, old, client);
       replace(old, 2, 3);
       assertThat(brokerctl("cluster"))
-          .contains("feature level 1")
+          .contains("feature level " + oldLevel)
           .doesNotContain("rollback", NextVersion.SUFFIX);
 
       replace(next, 1, 2, 3);
       stop(cluster.node(3));
-      assertThat(brokerctl("cluster finalize --yes")).isEqualTo("the cluster has feature level 2");
+      assertThat(brokerctl("cluster finalize --yes"))
+          .isEqualTo("the cluster has feature level " + nextLevel);
       assertEnds(cluster.node(3), old, "cannot continue"); // its disk does not know the level yet
       start(3, next);
       await()
@@ -137,11 +149,16 @@ class RollingUpgradeTest {
     assertThat(count(cluster.node(n), "store restored from snapshot")).isGreaterThan(restored);
   }
 
-  private static void assertEnds(BrokerProcess node, Path old, String how) {
+  private String tooOld() {
+    return "has feature level %s, but this version of RaftBroker supports only up to level %s"
+        .formatted(nextLevel, oldLevel);
+  }
+
+  private void assertEnds(BrokerProcess node, Path old, String how) {
     node.install(old);
     node.start();
     assertThat(node.awaitEnd(BOUND)).isEqualTo(1);
-    assertThat(node.log()).containsPattern(how + ".*" + TOO_OLD);
+    assertThat(node.log()).containsPattern(how + ".*" + tooOld());
   }
 
   private void assertRefused(BrokerProcess node, Path old) {
@@ -153,7 +170,7 @@ class RollingUpgradeTest {
     await()
         .atMost(BOUND)
         .ignoreExceptions()
-        .untilAsserted(() -> assertThat(node.readiness()).contains("the cluster " + TOO_OLD));
+        .untilAsserted(() -> assertThat(node.readiness()).contains("the cluster " + tooOld()));
   }
 
   private static void stop(BrokerProcess node) {
