@@ -14,7 +14,8 @@ image:
 # restarts the nodes one by one. Put passwords into the Secret broker-secrets instead, as BROKER_ variables.
 settings:
   cluster:
-    # The name, and the numbers of shards and of their replicas, can never change. The name is in the certificates, too.
+    # Never change name, replicas or shards after the first start. The name is in the certificates, too. shards is the number with which
+    # a new cluster starts: "brokerctl cluster split" doubles the shards of a running cluster, and the setting stays as it is.
     name: raftbroker
 
 # Variables for the nodes that are no settings, such as BROKER_JAVA_OPTS, or BROKER_LOG_FORMAT: json.

@@ -338,6 +338,28 @@ def backup_and_restore(installation):
     await_nodes(3)
 
 
+def grow(installation):
+    """From three pods to six, with a split. Installs a new cluster with one shard, because three shards fill six pods without a split."""
+    shell("kubectl delete namespace raftbroker shop --ignore-not-found")
+    page("namespace")
+    page("certificates")
+    file = re.sub(r"(shards: |SHARDS=)\d+", r"\g<1>1", PAGE[f"{installation.tool} file"])
+    # The pods share machines, because only five take pods, and four after lost_machine.
+    installation.apply({"helm": file + "oneMachine: true\n", "kustomize": file.replace("/embedded", "/local")}[installation.tool])
+    start_application()
+
+    installation.scale(6)
+    wait_until("the three new nodes call for a split", lambda: brokerctl("cluster").count("brokerctl cluster split") == 3)
+    running = containers()
+    page("split")
+
+    require(list(replicas_of_members().values()) == [1] * 6, "a node lacks a replica")
+    require(containers() == running, "a container has restarted")
+    page("split")  # changes nothing
+    shell("kubectl -n raftbroker delete pod broker-5")  # its setting still says one shard
+    require(": 6 members, 2 shards" in await_nodes(6), "the cluster does not have two shards")
+
+
 def start_databases():
     """Starts Cassandra and PostgreSQL beside the control plane, and gives them the Services that the page names."""
     java = f"java -cp '{ROOT}/testing/servers/target/classes:{ROOT}/testing/servers/target/lib/*' org.raftbroker.localservers"
@@ -407,13 +429,13 @@ def upgrade_and_rollback(installation):
 
 
 STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
-STEPS += [reinstall, backup_and_restore, bad_update, production, cert_manager_renewal, restart, upgrade_and_rollback]
+STEPS += [reinstall, backup_and_restore, bad_update, grow, production, cert_manager_renewal, restart, upgrade_and_rollback]
 
 
 def main(tool, *names):
     by_name = {step.__name__: step for step in STEPS}
     if not set(names) <= set(by_name):
-        sys.exit(f"the steps are {', '.join(by_name)}; begin with install or production")
+        sys.exit(f"the steps are {', '.join(by_name)}; begin with install, grow or production")
     WORK.mkdir(exist_ok=True)
     shell(f"cp -r {ROOT}/deploy .")
     installation = Installation(tool)
