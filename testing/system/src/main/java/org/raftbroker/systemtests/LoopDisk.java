@@ -15,6 +15,15 @@ record LoopDisk(Path mount) {
   }
 
   static LoopDisk mountAt(Path mount, int mebibytes) {
+    return mountAt(mount, mebibytes, "has_journal");
+  }
+
+  /** Mounts a disk whose writes can be throttled; a journal's would escape a control group. */
+  static LoopDisk mountWithoutJournalAt(Path mount, int mebibytes) {
+    return mountAt(mount, mebibytes, "^has_journal");
+  }
+
+  private static LoopDisk mountAt(Path mount, int mebibytes, String feature) {
     String image = mount + ".image";
     try (RandomAccessFile file = new RandomAccessFile(image, "rw")) {
       file.setLength((long) mebibytes << 20);
@@ -22,7 +31,7 @@ record LoopDisk(Path mount) {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    Command.run(List.of("mkfs.ext4", "-q", "-m", "0", image));
+    Command.run(List.of("mkfs.ext4", "-q", "-m", "0", "-O", feature, image));
     Command.run(List.of("mount", "-o", "loop", image, mount.toString()));
     return new LoopDisk(mount);
   }
