@@ -2,7 +2,6 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +34,6 @@ final class LogCompaction {
   private static final long PINNED_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final RatisReplica replica;
-  private final Supplier<RaftConfig> config;
   private final Disk disk;
 
   // Only touched by limitLog.
@@ -46,9 +44,8 @@ final class LogCompaction {
 
   private volatile boolean holdsGarbage;
 
-  LogCompaction(RatisReplica replica, Supplier<RaftConfig> config, Disk disk) {
+  LogCompaction(RatisReplica replica, Disk disk) {
     this.replica = replica;
-    this.config = config;
     this.disk = disk;
   }
 
@@ -78,21 +75,24 @@ final class LogCompaction {
     }
   }
 
-  void limitLog() throws IOException {
+  /** Takes a snapshot if one is due; {@code config} has this replica's share of the node. */
+  void limitLog(RaftConfig config) throws IOException {
     ShardStateMachine machine = replica.stateMachine();
     RaftServer.Division division = replica.group.running();
     if (machine == null || division == null || machine != division.getStateMachine()) {
       return;
     }
-    if (replica.isIntact() && isSnapshotDue(machine) && !isWaitingForFollower(machine)) {
-      snapshot(machine);
+    if (replica.isIntact()
+        && isSnapshotDue(machine, config)
+        && !isWaitingForFollower(machine, config)) {
+      snapshot(machine, config);
     }
     if (machine == snapshotted) {
       dropSome(machine, division.getRaftLog());
     }
   }
 
-  private boolean isSnapshotDue(ShardStateMachine machine) throws IOException {
+  private boolean isSnapshotDue(ShardStateMachine machine, RaftConfig config) throws IOException {
     if (disk.isLow() || System.nanoTime() - checkedNanos > PINNED_CHECK_NANOS) {
       checkedNanos = System.nanoTime();
       long tolerated =
@@ -104,8 +104,8 @@ final class LogCompaction {
       }
     }
     return holdsGarbage
-        || machine.bytesSinceSnapshot.get() >= config.get().snapshotEveryBytes()
-        || machine.entriesSinceSnapshot.get() >= config.get().snapshotEveryEntries();
+        || machine.bytesSinceSnapshot.get() >= config.snapshotEveryBytes()
+        || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
   }
 
   /**
@@ -114,8 +114,8 @@ final class LogCompaction {
    * while clients publish. The wait ends when the log has grown to a quarter of the free disk
    * space, or the disk has reached its reserve.
    */
-  private boolean isWaitingForFollower(ShardStateMachine machine) {
-    return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.get().keepEntries())
+  private boolean isWaitingForFollower(ShardStateMachine machine, RaftConfig config) {
+    return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.keepEntries())
         && machine.bytesSinceSnapshot.get() < disk.freeBytes() / 4
         && !disk.isLow();
   }
@@ -124,7 +124,7 @@ final class LogCompaction {
     return replica.group.largestLag(id -> !replica.health.holdsBack(id));
   }
 
-  private void snapshot(ShardStateMachine machine) throws IOException {
+  private void snapshot(ShardStateMachine machine, RaftConfig config) throws IOException {
     boolean heldGarbage = holdsGarbage;
     try {
       machine.snapshot();
@@ -145,7 +145,7 @@ final class LogCompaction {
     }
     checkedNanos = System.nanoTime();
     snapshotted = machine;
-    droppableIndex = firstKept(machine.snapshotIndex());
+    droppableIndex = firstKept(machine.snapshotIndex(), config);
   }
 
   /**
@@ -153,17 +153,17 @@ final class LogCompaction {
    * most a quarter of the bytes between two snapshots, and no more than the snapshot itself has.
    * For a backup that follows the log, only that quarter is the limit.
    */
-  private long firstKept(long snapshotIndex) throws IOException {
+  private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
     long byBytes =
         replica.logFiles.firstWithin(
-            snapshotIndex, Math.min(config.get().snapshotEveryBytes() / 4, storeBytes));
+            snapshotIndex, Math.min(config.snapshotEveryBytes() / 4, storeBytes));
     long applied = replica.appliedIndex();
     long needed = disk.isLow() ? applied : applied - followerLag();
-    long forFollowers = Math.max(applied - config.get().keepEntries(), Math.min(byBytes, needed));
+    long forFollowers = Math.max(applied - config.keepEntries(), Math.min(byBytes, needed));
     long forBackups =
         Math.max(
-            replica.logFiles.firstWithin(snapshotIndex, config.get().snapshotEveryBytes() / 4),
+            replica.logFiles.firstWithin(snapshotIndex, config.snapshotEveryBytes() / 4),
             replica.logReaders.firstNeeded());
     return disk.isLow() ? forFollowers : Math.min(forFollowers, forBackups);
   }

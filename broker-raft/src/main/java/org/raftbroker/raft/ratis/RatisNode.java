@@ -128,7 +128,7 @@ public final class RatisNode implements AutoCloseable {
     PeerCalls calls = new PeerCalls(peers, settings.credentials);
     RaftProperties properties = RaftSettings.of(settings.raft, layout.count(), data.raft());
     this.server = newServer(settings, calls, properties);
-    DiskBudget budget = data.disk.budget();
+    
     long electionMillis = settings.raft.electionTimeout().toMillis();
     ReplicatedShard.Shared shared =
         new ReplicatedShard.Shared(
@@ -168,12 +168,9 @@ public final class RatisNode implements AutoCloseable {
               replicaByGroup.put(group.id, replica);
               return new ReplicatedShard(number, replica.log, replica.reader, replica, shared);
             });
-    IntFunction<RaftConfig> snapshots =
-        count ->
-            settings.raft.within(
-                budget.logBytes(count), RaftSettings.snapshotEveryEntries(settings.raft, count));
+    
     this.maintenance =
-        new ShardMaintenance(shared, snapshots, data.disk, replicas, shards, this::mapToFollow);
+        new ShardMaintenance(shared, settings.raft, data.disk, replicas, shards, this::mapToFollow);
     this.stores = stores;
     this.backups = new BackupReader(data, replicas, shards, clockMillis, scheduler);
     this.scrub =

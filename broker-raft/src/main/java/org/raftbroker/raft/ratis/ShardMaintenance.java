@@ -42,6 +42,8 @@ final class ShardMaintenance implements AutoCloseable {
   private static final int MAX_STEP_SECONDS = 30;
 
   private final ReplicatedShard.Shared shared;
+  private final RaftConfig config;
+  private final Disk disk;
   private final Supplier<@Nullable ClusterMap> wanted;
   private final List<Parts> byShard;
   private final List<ExecutorService> threads = new ArrayList<>();
@@ -69,12 +71,14 @@ final class ShardMaintenance implements AutoCloseable {
 
   ShardMaintenance(
       ReplicatedShard.Shared shared,
-      IntFunction<RaftConfig> configByShards,
+      RaftConfig config,
       Disk disk,
       List<RatisReplica> replicas,
       ReplicatedShards shards,
       Supplier<@Nullable ClusterMap> wanted) {
     this.shared = shared;
+    this.config = config;
+    this.disk = disk;
     this.wanted = wanted;
     this.steps =
         Executors.newFixedThreadPool(MAX_STEPS_AT_A_TIME, RatisNode.daemon("replica-moves"));
@@ -99,8 +103,7 @@ final class ShardMaintenance implements AutoCloseable {
                       replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
                   new AgeLimit(shard, shared.clockMillis()),
                   new SplitUpkeep(replica, new Splitter(shard, shards)),
-                  new LogCompaction(
-                      replica, () -> configByShards.apply(shard.range().modulus()), disk));
+                  new LogCompaction(replica, disk));
             });
   }
 
@@ -109,7 +112,7 @@ final class ShardMaintenance implements AutoCloseable {
     repeat("shard-maintenance", PERIOD_MILLIS, each(this::maintain));
     repeat("removal", PERIOD_MILLIS, () -> inTurns(this::remove));
     repeat("splits", PERIOD_MILLIS, () -> inTurns(parts -> parts.splits.step(wanted.get())));
-    repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, each(parts -> parts.compaction.limitLog()));
+    repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, this::limitLogs);
     repeat("compactions", PERIOD_MILLIS, each(parts -> parts.compaction.compactStore()));
   }
 
@@ -151,6 +154,15 @@ final class ShardMaintenance implements AutoCloseable {
     if (parts.replica.isIntact() && parts.replica.log.leads()) {
       parts.ageLimit.enforce();
     }
+  }
+
+  /** Divides disk and memory for logs among the replicas that are here; other shards need none. */
+  private void limitLogs() {
+    int here = (int) Math.max(1, byShard.stream().filter(parts -> parts.replica.isHere()).count());
+    RaftConfig share =
+        config.within(
+            disk.budget().logBytes(here), RaftSettings.snapshotEveryEntries(config, here));
+    each(parts -> parts.compaction.limitLog(share)).run();
   }
 
   private boolean remove(Parts parts)

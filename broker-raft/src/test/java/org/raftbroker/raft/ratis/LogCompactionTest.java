@@ -70,6 +70,34 @@ class LogCompactionTest {
     }
   }
 
+  /** In the past, a replica took snapshots more often the more shards other nodes had. */
+  @Test
+  void shardsOfOtherNodesDoNotShortenTheLog() throws IOException {
+    RaftConfig tight =
+        new RaftConfig(
+            Duration.ofMillis(700), 2 * MIB, MIB / 8, 256 * MIB, 200_000, 2_000, 64 * MIB);
+    int entries = RaftSettings.snapshotEveryEntries(tight, 1);
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 3, tight)) {
+      cluster.place(List.of(List.of("n1"), List.of("n2"), List.of("n2")));
+      cluster.awaitVoters(0, "n1");
+      ReplicatedShard alone = cluster.node("n1").shard(0);
+      List<ReplicatedShard> others =
+          List.of(cluster.node("n1").shard(1), cluster.node("n1").shard(2));
+      await().atMost(PATIENCE).until(() -> others.stream().allMatch(s -> s.status().isAbsent()));
+
+      await()
+          .atMost(PATIENCE)
+          .pollInterval(Duration.ofMillis(5))
+          .until(
+              () -> {
+                alone.writeEmptyEntry().join();
+                return alone.status().snapshotIndex() > 0;
+              });
+
+      assertThat(alone.status().snapshotIndex()).isGreaterThan(entries * 9L / 10);
+    }
+  }
+
   private void fill(ReplicatedShard shard, int expirationSeconds) {
     byte[] body = new byte[MIB];
     for (int i = 0; i < MESSAGES; i++) {
