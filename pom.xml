@@ -4,7 +4,7 @@
 
   <groupId>org.raftbroker</groupId>
   <artifactId>raftbroker</artifactId>
-  <version>1.0.0</version>
+  <version>1.1.0</version>
   <packaging>pom</packaging>
   <name>RaftBroker</name>
   <description>A clustered gRPC message broker: Raft decides the order and the ids; no acknowledged message is lost.</description>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>org.raftbroker</groupId>
     <artifactId>raftbroker</artifactId>
-    <version>1.0.0</version>
+    <version>1.1.0</version>
   </parent>
 
   <artifactId>broker-raft</artifactId>

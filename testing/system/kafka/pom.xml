@@ -5,7 +5,7 @@
 
   <groupId>org.raftbroker</groupId>
   <artifactId>kafka-server</artifactId>
-  <version>1.0.0</version>
+  <version>1.1.0</version>
   <packaging>pom</packaging>
 
   <dependencies>

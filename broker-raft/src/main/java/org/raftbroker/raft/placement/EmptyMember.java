@@ -1,8 +1,9 @@
 package org.raftbroker.raft.placement;
 
+import org.raftbroker.message.Layout;
+
 /** Explains to an operator why a member has no replica. Pure. */
 public final class EmptyMember {
-  private static final int MAX_SHARDS = 64;
 
   private EmptyMember() {}
 
@@ -37,9 +38,9 @@ public final class EmptyMember {
                 map.activeMembers().size(),
                 count(shards, "shard"),
                 count(map.replicas(), "replica") + (shards == 1 ? "" : " each"));
-    return 2 * shards <= MAX_SHARDS
+    return 2 * shards <= Layout.MAX_SHARDS
         ? tooFew + "; \"brokerctl cluster split\" doubles the shards"
-        : tooFew + ", and a split would exceed the limit of " + MAX_SHARDS + " shards";
+        : tooFew + ", and a split would exceed the limit of " + Layout.MAX_SHARDS + " shards";
   }
 
   private static String count(int number, String noun) {

@@ -20,7 +20,6 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -44,7 +43,6 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.SharedArchive;
-import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.time.Scheduler;
@@ -128,7 +126,7 @@ public final class RatisNode implements AutoCloseable {
     PeerCalls calls = new PeerCalls(peers, settings.credentials);
     RaftProperties properties = RaftSettings.of(settings.raft, layout.count(), data.raft());
     this.server = newServer(settings, calls, properties);
-    
+
     long electionMillis = settings.raft.electionTimeout().toMillis();
     ReplicatedShard.Shared shared =
         new ReplicatedShard.Shared(
@@ -168,7 +166,7 @@ public final class RatisNode implements AutoCloseable {
               replicaByGroup.put(group.id, replica);
               return new ReplicatedShard(number, replica.log, replica.reader, replica, shared);
             });
-    
+
     this.maintenance =
         new ShardMaintenance(shared, settings.raft, data.disk, replicas, shards, this::mapToFollow);
     this.stores = stores;
