@@ -36,6 +36,11 @@ record LoopDisk(Path mount) {
     return new LoopDisk(mount);
   }
 
+  /** Writes what waits in the page cache. */
+  void flush() {
+    Command.run(List.of("sync", "--file-system", mount.toString()));
+  }
+
   /** Unmounts it lazily, because its node may end later. */
   void unmount() {
     Command.run(List.of("umount", "--lazy", mount.toString()));

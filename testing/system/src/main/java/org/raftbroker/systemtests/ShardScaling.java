@@ -158,6 +158,8 @@ public final class ShardScaling implements Callable<Integer> {
       try (GrowingCluster cluster = GrowingCluster.found(spec, directory, directory)) {
         cluster.grow();
         Balance.await(cluster);
+        // Or the kernel might write the files of the start later, and they would count as load.
+        disks.forEach(LoopDisk::flush);
         result = measure(cluster);
       }
     } finally {
