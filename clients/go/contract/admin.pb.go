@@ -318,8 +318,10 @@ type NodeDescription struct {
 	Activity      *Activity  `protobuf:"bytes,9,opt,name=activity,proto3" json:"activity,omitempty"`
 	// Why the node is not ready, and what else does not work, such as full disks; the same text as /readyz.
 	Problems []string `protobuf:"bytes,10,rep,name=problems,proto3" json:"problems,omitempty"`
+	// Free bytes on the node's disk, beyond its reserve.
+	SpareDiskBytes int64 `protobuf:"varint,11,opt,name=spare_disk_bytes,json=spareDiskBytes,proto3" json:"spare_disk_bytes,omitempty"`
 	// Why the node has no replica, as text for people. Empty if it has one. This is not a problem: the node can still serve clients.
-	NoReplicaReason string `protobuf:"bytes,40,opt,name=no_replica_reason,json=noReplicaReason,proto3" json:"no_replica_reason,omitempty"`
+	NoReplicaReason string `protobuf:"bytes,12,opt,name=no_replica_reason,json=noReplicaReason,proto3" json:"no_replica_reason,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -422,6 +424,13 @@ func (x *NodeDescription) GetProblems() []string {
 		return x.Problems
 	}
 	return nil
+}
+
+func (x *NodeDescription) GetSpareDiskBytes() int64 {
+	if x != nil {
+		return x.SpareDiskBytes
+	}
+	return 0
 }
 
 func (x *NodeDescription) GetNoReplicaReason() string {
@@ -755,6 +764,8 @@ type Replica struct {
 	ArchiveBacklogBytes    int64 `protobuf:"varint,12,opt,name=archive_backlog_bytes,json=archiveBacklogBytes,proto3" json:"archive_backlog_bytes,omitempty"`
 	// The log index up to which everything is archived; -1 if nothing is archived.
 	ArchivedIndex int64 `protobuf:"varint,13,opt,name=archived_index,json=archivedIndex,proto3" json:"archived_index,omitempty"`
+	// True after a split, until the replica has deleted the subjects of the other half.
+	Pruning       bool `protobuf:"varint,14,opt,name=pruning,proto3" json:"pruning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -878,6 +889,13 @@ func (x *Replica) GetArchivedIndex() int64 {
 		return x.ArchivedIndex
 	}
 	return 0
+}
+
+func (x *Replica) GetPruning() bool {
+	if x != nil {
+		return x.Pruning
+	}
+	return false
 }
 
 type ListSubscriptionsRequest struct {
@@ -1140,8 +1158,10 @@ type ClusterDescription struct {
 	TargetLevel int32 `protobuf:"varint,9,opt,name=target_level,json=targetLevel,proto3" json:"target_level,omitempty"`
 	// When the cluster will finalize an upgrade by itself, in milliseconds since the Unix epoch. 0: it is not planned.
 	FinalizeAtMillis int64 `protobuf:"varint,10,opt,name=finalize_at_millis,json=finalizeAtMillis,proto3" json:"finalize_at_millis,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Higher than the number of shards while they are being split; otherwise the same.
+	TargetShards  int32 `protobuf:"varint,11,opt,name=target_shards,json=targetShards,proto3" json:"target_shards,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterDescription) Reset() {
@@ -1240,6 +1260,13 @@ func (x *ClusterDescription) GetTargetLevel() int32 {
 func (x *ClusterDescription) GetFinalizeAtMillis() int64 {
 	if x != nil {
 		return x.FinalizeAtMillis
+	}
+	return 0
+}
+
+func (x *ClusterDescription) GetTargetShards() int32 {
+	if x != nil {
+		return x.TargetShards
 	}
 	return 0
 }
@@ -1385,6 +1412,7 @@ type ChangeClusterRequest struct {
 	//	*ChangeClusterRequest_Move
 	//	*ChangeClusterRequest_Pause
 	//	*ChangeClusterRequest_Finalize
+	//	*ChangeClusterRequest_Split
 	Change        isChangeClusterRequest_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1481,6 +1509,15 @@ func (x *ChangeClusterRequest) GetFinalize() bool {
 	return false
 }
 
+func (x *ChangeClusterRequest) GetSplit() int32 {
+	if x != nil {
+		if x, ok := x.Change.(*ChangeClusterRequest_Split); ok {
+			return x.Split
+		}
+	}
+	return 0
+}
+
 type isChangeClusterRequest_Change interface {
 	isChangeClusterRequest_Change()
 }
@@ -1514,6 +1551,12 @@ type ChangeClusterRequest_Finalize struct {
 	Finalize bool `protobuf:"varint,6,opt,name=finalize,proto3,oneof"`
 }
 
+type ChangeClusterRequest_Split struct {
+	// Splits every shard in two, one after the other, which cannot be undone. The number of shards afterwards, so that the request
+	// can be repeated. Needs feature level 2. Each split waits until the shard's replicas are healthy.
+	Split int32 `protobuf:"varint,7,opt,name=split,proto3,oneof"`
+}
+
 func (*ChangeClusterRequest_Drain) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Activate) isChangeClusterRequest_Change() {}
@@ -1525,6 +1568,8 @@ func (*ChangeClusterRequest_Move) isChangeClusterRequest_Change() {}
 func (*ChangeClusterRequest_Pause) isChangeClusterRequest_Change() {}
 
 func (*ChangeClusterRequest_Finalize) isChangeClusterRequest_Change() {}
+
+func (*ChangeClusterRequest_Split) isChangeClusterRequest_Change() {}
 
 type MoveReplica struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2624,7 +2669,8 @@ type GroupDescription struct {
 	OldestSubject string `protobuf:"bytes,6,opt,name=oldest_subject,json=oldestSubject,proto3" json:"oldest_subject,omitempty"`
 	// Subjects that a dead letter has stopped.
 	StoppedSubjects int64 `protobuf:"varint,7,opt,name=stopped_subjects,json=stoppedSubjects,proto3" json:"stopped_subjects,omitempty"`
-	// True while a group that is new or was sought searches the existing subjects for work: about 50,000 a second.
+	// True while a group that is new or was sought searches the existing subjects for work: about 50,000 a second. Also true for
+	// a while after a split of shards, when the moved subjects count twice.
 	Searching bool `protobuf:"varint,8,opt,name=searching,proto3" json:"searching,omitempty"`
 	// Messages that workers hold.
 	InFlight    int64 `protobuf:"varint,9,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
@@ -5235,8 +5281,10 @@ func (x *CheckAccessResponse) GetPrincipals() []string {
 }
 
 type CreateCheckpointRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Shard         int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Shard int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// How many shards the backup has. If that misses a split of this one, the answer is CONFLICT. 0 works only until the first split.
+	Shards        int32 `protobuf:"varint,2,opt,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5278,6 +5326,13 @@ func (x *CreateCheckpointRequest) GetShard() int32 {
 	return 0
 }
 
+func (x *CreateCheckpointRequest) GetShards() int32 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
 // An unchanging copy of a replica's store.
 type Checkpoint struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -5286,8 +5341,10 @@ type Checkpoint struct {
 	// The log index of its last entry; -1 if it has none.
 	Index int64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
 	// When it was taken: milliseconds since the Unix epoch.
-	TimeMillis    int64             `protobuf:"varint,4,opt,name=time_millis,json=timeMillis,proto3" json:"time_millis,omitempty"`
-	Files         []*CheckpointFile `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
+	TimeMillis int64             `protobuf:"varint,4,opt,name=time_millis,json=timeMillis,proto3" json:"time_millis,omitempty"`
+	Files      []*CheckpointFile `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
+	// How many shards the cluster began with.
+	FirstShards   int32 `protobuf:"varint,6,opt,name=first_shards,json=firstShards,proto3" json:"first_shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5355,6 +5412,13 @@ func (x *Checkpoint) GetFiles() []*CheckpointFile {
 		return x.Files
 	}
 	return nil
+}
+
+func (x *Checkpoint) GetFirstShards() int32 {
+	if x != nil {
+		return x.FirstShards
+	}
+	return 0
 }
 
 type CheckpointFile struct {
@@ -5606,9 +5670,12 @@ func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
 type ReadLogRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// That of the checkpoint which the entries continue. Another cluster answers with LOG_DROPPED.
-	ClusterId     string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	Shard         int32  `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	AfterIndex    int64  `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
+	ClusterId  string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Shard      int32  `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	AfterIndex int64  `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
+	// The highest shard that the caller has seen a split of this one make, plus 1; at least the number of shards in its backup.
+	// 0 works only until the first split.
+	Shards        int32 `protobuf:"varint,4,opt,name=shards,proto3" json:"shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5664,6 +5731,13 @@ func (x *ReadLogRequest) GetAfterIndex() int64 {
 	return 0
 }
 
+func (x *ReadLogRequest) GetShards() int32 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
 type ReadLogResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Some megabytes at most, unless one entry is larger. Entries that do not change the store are left out.
@@ -5672,8 +5746,10 @@ type ReadLogResponse struct {
 	LastIndex int64 `protobuf:"varint,2,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	// The caller now has everything that was acknowledged until this time, in milliseconds since the Unix epoch; 0 if more is waiting.
 	CompleteUntilMillis int64 `protobuf:"varint,3,opt,name=complete_until_millis,json=completeUntilMillis,proto3" json:"complete_until_millis,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Unless 0, the last entry has split the shard and made this one, whose log continues after last_index.
+	NewShard      int32 `protobuf:"varint,4,opt,name=new_shard,json=newShard,proto3" json:"new_shard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadLogResponse) Reset() {
@@ -5723,6 +5799,13 @@ func (x *ReadLogResponse) GetLastIndex() int64 {
 func (x *ReadLogResponse) GetCompleteUntilMillis() int64 {
 	if x != nil {
 		return x.CompleteUntilMillis
+	}
+	return 0
+}
+
+func (x *ReadLogResponse) GetNewShard() int32 {
+	if x != nil {
+		return x.NewShard
 	}
 	return 0
 }
@@ -5874,7 +5957,7 @@ var File_raftbroker_admin_proto protoreflect.FileDescriptor
 const file_raftbroker_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x16raftbroker/admin.proto\x12\fbroker.admin\"\x15\n" +
-	"\x13DescribeNodeRequest\"\xa5\x03\n" +
+	"\x13DescribeNodeRequest\"\xcf\x03\n" +
 	"\x0fNodeDescription\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x18\n" +
@@ -5886,8 +5969,9 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\rsubscriptions\x18\b \x01(\x03R\rsubscriptions\x122\n" +
 	"\bactivity\x18\t \x01(\v2\x16.broker.admin.ActivityR\bactivity\x12\x1a\n" +
 	"\bproblems\x18\n" +
-	" \x03(\tR\bproblems\x12*\n" +
-	"\x11no_replica_reason\x18( \x01(\tR\x0fnoReplicaReason\"\xd1\x02\n" +
+	" \x03(\tR\bproblems\x12(\n" +
+	"\x10spare_disk_bytes\x18\v \x01(\x03R\x0espareDiskBytes\x12*\n" +
+	"\x11no_replica_reason\x18\f \x01(\tR\x0fnoReplicaReason\"\xd1\x02\n" +
 	"\bActivity\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x1c\n" +
 	"\tpublished\x18\x02 \x01(\x03R\tpublished\x12'\n" +
@@ -5916,7 +6000,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02UP\x10\x01\x12\b\n" +
 	"\x04DOWN\x10\x02\x12\b\n" +
-	"\x04LEFT\x10\x03\"\xce\x04\n" +
+	"\x04LEFT\x10\x03\"\xe8\x04\n" +
 	"\aReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12.\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1a.broker.admin.Replica.RoleR\x04role\x12\x1b\n" +
@@ -5932,7 +6016,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	" \x01(\tR\aproblem\x128\n" +
 	"\x18archive_backlog_messages\x18\v \x01(\x03R\x16archiveBacklogMessages\x122\n" +
 	"\x15archive_backlog_bytes\x18\f \x01(\x03R\x13archiveBacklogBytes\x12%\n" +
-	"\x0earchived_index\x18\r \x01(\x03R\rarchivedIndex\"q\n" +
+	"\x0earchived_index\x18\r \x01(\x03R\rarchivedIndex\x12\x18\n" +
+	"\apruning\x18\x0e \x01(\bR\apruning\"q\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
@@ -5956,7 +6041,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x11started_at_millis\x18\x06 \x01(\x03R\x0fstartedAtMillis\x12.\n" +
 	"\x13behind_since_millis\x18\a \x01(\x03R\x11behindSinceMillis\x12\x18\n" +
 	"\astalled\x18\b \x01(\bR\astalled\"\x18\n" +
-	"\x16DescribeClusterRequest\"\xf3\x02\n" +
+	"\x16DescribeClusterRequest\"\x98\x03\n" +
 	"\x12ClusterDescription\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x03R\aversion\x12\x1a\n" +
 	"\breplicas\x18\x02 \x01(\x05R\breplicas\x12\x16\n" +
@@ -5969,7 +6054,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x05level\x18\b \x01(\x05R\x05level\x12!\n" +
 	"\ftarget_level\x18\t \x01(\x05R\vtargetLevel\x12,\n" +
 	"\x12finalize_at_millis\x18\n" +
-	" \x01(\x03R\x10finalizeAtMillis\"\x85\x02\n" +
+	" \x01(\x03R\x10finalizeAtMillis\x12#\n" +
+	"\rtarget_shards\x18\v \x01(\x05R\ftargetShards\"\x85\x02\n" +
 	"\rClusterMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\fgrpc_address\x18\x02 \x01(\tR\vgrpcAddress\x127\n" +
@@ -5984,14 +6070,15 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\aLEAVING\x10\x03\"B\n" +
 	"\x0eShardPlacement\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12\x1a\n" +
-	"\breplicas\x18\x02 \x03(\tR\breplicas\"\xd7\x01\n" +
+	"\breplicas\x18\x02 \x03(\tR\breplicas\"\xef\x01\n" +
 	"\x14ChangeClusterRequest\x12\x16\n" +
 	"\x05drain\x18\x01 \x01(\tH\x00R\x05drain\x12\x1c\n" +
 	"\bactivate\x18\x02 \x01(\tH\x00R\bactivate\x12\x18\n" +
 	"\x06remove\x18\x03 \x01(\tH\x00R\x06remove\x12/\n" +
 	"\x04move\x18\x04 \x01(\v2\x19.broker.admin.MoveReplicaH\x00R\x04move\x12\x16\n" +
 	"\x05pause\x18\x05 \x01(\bH\x00R\x05pause\x12\x1c\n" +
-	"\bfinalize\x18\x06 \x01(\bH\x00R\bfinalizeB\b\n" +
+	"\bfinalize\x18\x06 \x01(\bH\x00R\bfinalize\x12\x16\n" +
+	"\x05split\x18\a \x01(\x05H\x00R\x05splitB\b\n" +
 	"\x06change\"k\n" +
 	"\vMoveReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12$\n" +
@@ -6267,9 +6354,10 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x1e\n" +
 	"\n" +
 	"principals\x18\x02 \x03(\tR\n" +
-	"principals\"/\n" +
+	"principals\"G\n" +
 	"\x17CreateCheckpointRequest\x12\x14\n" +
-	"\x05shard\x18\x01 \x01(\x05R\x05shard\"\xa6\x01\n" +
+	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12\x16\n" +
+	"\x06shards\x18\x02 \x01(\x05R\x06shards\"\xc9\x01\n" +
 	"\n" +
 	"Checkpoint\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
@@ -6278,7 +6366,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x05index\x18\x03 \x01(\x03R\x05index\x12\x1f\n" +
 	"\vtime_millis\x18\x04 \x01(\x03R\n" +
 	"timeMillis\x122\n" +
-	"\x05files\x18\x05 \x03(\v2\x1c.broker.admin.CheckpointFileR\x05files\"L\n" +
+	"\x05files\x18\x05 \x03(\v2\x1c.broker.admin.CheckpointFileR\x05files\x12!\n" +
+	"\ffirst_shards\x18\x06 \x01(\x05R\vfirstShards\"L\n" +
 	"\x0eCheckpointFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03tag\x18\x02 \x01(\tR\x03tag\x12\x14\n" +
@@ -6291,18 +6380,20 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\acontent\x18\x01 \x01(\fR\acontent\")\n" +
 	"\x17DeleteCheckpointRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\x1a\n" +
-	"\x18DeleteCheckpointResponse\"f\n" +
+	"\x18DeleteCheckpointResponse\"~\n" +
 	"\x0eReadLogRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\x05R\x05shard\x12\x1f\n" +
 	"\vafter_index\x18\x03 \x01(\x03R\n" +
-	"afterIndex\"\x9c\x01\n" +
+	"afterIndex\x12\x16\n" +
+	"\x06shards\x18\x04 \x01(\x05R\x06shards\"\xb9\x01\n" +
 	"\x0fReadLogResponse\x126\n" +
 	"\aentries\x18\x01 \x03(\v2\x1c.broker.admin.CommittedEntryR\aentries\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x02 \x01(\x03R\tlastIndex\x122\n" +
-	"\x15complete_until_millis\x18\x03 \x01(\x03R\x13completeUntilMillis\"T\n" +
+	"\x15complete_until_millis\x18\x03 \x01(\x03R\x13completeUntilMillis\x12\x1b\n" +
+	"\tnew_shard\x18\x04 \x01(\x05R\bnewShard\"T\n" +
 	"\x0eCommittedEntry\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x03R\x04term\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x03R\x05index\x12\x18\n" +
@@ -6603,6 +6694,7 @@ func file_raftbroker_admin_proto_init() {
 		(*ChangeClusterRequest_Move)(nil),
 		(*ChangeClusterRequest_Pause)(nil),
 		(*ChangeClusterRequest_Finalize)(nil),
+		(*ChangeClusterRequest_Split)(nil),
 	}
 	file_raftbroker_admin_proto_msgTypes[18].OneofWrappers = []any{}
 	file_raftbroker_admin_proto_msgTypes[29].OneofWrappers = []any{}
