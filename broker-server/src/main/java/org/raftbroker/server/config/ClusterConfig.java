@@ -18,7 +18,7 @@ import org.raftbroker.server.membership.Member;
  *
  * @param name 1 to 64 of a-z, 0-9 and -
  * @param shards the number of Raft groups over which subjects are distributed by hash; 1 to 64,
- *     default 1. Fixed when the cluster is created
+ *     default 1. The number with which the cluster begins; splits do not change it
  * @param replicas how many members have a replica of each shard; 1 to 7, default 3. With fewer
  *     members, all of them have one. Fixed when the cluster is created
  * @param members the first members, and the contacts of later ones; at least one, with ids of 1 to
