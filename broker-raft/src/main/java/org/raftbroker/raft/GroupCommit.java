@@ -426,7 +426,15 @@ final class GroupCommit {
         retryMillis = FIRST_RETRY_MILLIS;
         attempts = sendWhatMayGo();
       } else if (outcome != null && outcome.equals(Outcome.MOVED)) {
-        shards = takeBack(flight);
+        if (releasedChildren < children.size()
+            || flight.batch.submission.command().isWithin(range)) {
+          shards = takeBack(flight);
+        } else { // a caller's mistake, which must not be taken for another split
+          lost =
+              new BrokerException(
+                  Reason.SHARD_INVALID, "shard " + shard + " was sent a subject of another shard");
+          done = giveUpFlights();
+        }
         attempts = sendWhatMayGo();
       } else if (outcome != null && flight.oldestAtAttempt) {
         // None is missing before it, so the shard has forgotten the origin: its clock jumped.

@@ -15,7 +15,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
@@ -35,13 +34,8 @@ final class WarmUp {
   /** Java compiles a method after 200 calls. Each round is at least one log entry. */
   private static final int ROUNDS = 250;
 
-  /** No subject ever reaches the id that this message expects. */
-  private static final NewMessage REFUSED =
-      new NewMessage(
-          new Subject("warm-up"), ByteString.EMPTY, 0, Map.of(), null, Long.MAX_VALUE - 1, 0);
-
   private final Duration limit;
-  private final List<Shard> shards;
+  private final Shards shards;
   private final Supplier<ManagedChannel> ownPort;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private volatile boolean isOver;
@@ -52,7 +46,7 @@ final class WarmUp {
    */
   WarmUp(Duration limit, Shards shards, Supplier<ManagedChannel> ownPort) {
     this.limit = limit;
-    this.shards = List.copyOf(shards.all());
+    this.shards = shards;
     this.ownPort = ownPort;
     this.isOver = limit.isZero();
   }
@@ -75,7 +69,7 @@ final class WarmUp {
     try {
       for (int round = 0; round < ROUNDS; round++) {
         try {
-          for (Future<?> answer : send(channel, shards.get(round % shards.size()))) {
+          for (Future<?> answer : send(channel, new Subject("warm-up." + round))) {
             answer.get(beganNanos + limit.toNanos() - clock.nanoTime(), TimeUnit.NANOSECONDS);
           }
           answered++;
@@ -98,10 +92,14 @@ final class WarmUp {
     }
   }
 
-  private static List<Future<?>> send(ManagedChannel channel, Shard shard) {
+  /** Each round has its own subject, so the rounds spread over the shards. */
+  private List<Future<?>> send(ManagedChannel channel, Subject subject) {
+    long neverReached = Long.MAX_VALUE - 1;
+    NewMessage refused =
+        new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null, neverReached, 0);
     HealthGrpc.HealthFutureStub health = HealthGrpc.newFutureStub(channel);
     return List.of(
-        shard.publish(List.of(REFUSED)),
+        shards.of(subject).publish(List.of(refused)),
         health.check(HealthCheckRequest.getDefaultInstance()),
         health.check(HealthCheckRequest.getDefaultInstance()));
   }

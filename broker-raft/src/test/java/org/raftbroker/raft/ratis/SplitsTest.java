@@ -3,6 +3,7 @@ package org.raftbroker.raft.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.HashRange;
+import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.SplitShard;
@@ -133,6 +135,26 @@ class SplitsTest {
       assertThat(parent.reader().split().range()).isEqualTo(HashRange.ALL.kept());
       assertThat(directory.resolve("n3/term/1")).doesNotExist();
       assertThat(cluster.node("n3").shard(1).status().isAbsent()).isTrue();
+    }
+  }
+
+  @Test
+  void aMessageForTheWrongShardIsRefusedAndNotTakenForAnotherSplit() throws IOException {
+    try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
+      cluster.split(HashRange.ALL);
+      Subject kept =
+          SUBJECTS.stream().filter(HashRange.ALL.kept()::contains).findAny().orElseThrow();
+      NewMessage message =
+          new NewMessage(kept, ByteString.EMPTY, 0, Map.of(), null, NewMessage.ANY_HEAD, 0);
+      publish(cluster, "n1");
+
+      assertThat(cluster.node("n1").shard(1).publish(List.of(message)))
+          .failsWithin(ThreeReplicas.PATIENCE)
+          .withThrowableThat()
+          .withMessageContaining("a subject of another shard");
+
+      publish(cluster, "n1");
+      assertThat(cluster.node("n1").shard(1).range()).isEqualTo(HashRange.ALL.child());
     }
   }
 

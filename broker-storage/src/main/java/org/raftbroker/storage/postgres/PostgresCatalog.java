@@ -57,7 +57,7 @@ public final class PostgresCatalog implements Catalog {
         AS step (name, last_id, archived_id, message_id, checksum, messages, bytes, first_id,
           created_millis, expiration, max_body, max_messages, max_age, max_bytes)
       ON CONFLICT (name) DO UPDATE SET
-        last_id = GREATEST(known.last_id, EXCLUDED.last_id),
+        last_id = EXCLUDED.last_id,
         archived_id = GREATEST(known.archived_id, EXCLUDED.archived_id),
         archived_message_id = GREATEST(known.archived_message_id, EXCLUDED.archived_message_id),
         archived_checksum = CASE WHEN EXCLUDED.archived_message_id > known.archived_message_id

@@ -64,14 +64,24 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void laterStepHasTheLastWordButNeverLowersAHeadOrShortensARun() {
+  void laterStepHasTheLastWordButNeverShortensARun() {
     catalog.open(0, life(1), 0);
     record(10, List.of(subject("orders", 20, 5)), new ReservedRange(ORDERS, 3, 9));
 
-    record(11, List.of(subject("orders", 19, 6)), new ReservedRange(ORDERS, 3, 4));
+    record(11, List.of(subject("orders", 20, 6)), new ReservedRange(ORDERS, 3, 4));
 
     assertThat(catalog.subjects(0, "", 10)).containsExactly(subject("orders", 20, 6));
     assertThat(reserved(ORDERS)).containsExactly(new ReservedRange(ORDERS, 3, 9));
+  }
+
+  @Test
+  void stepFromBeforeASplitDoesNotReplaceWhatTheNewShardHasRecorded() {
+    catalog.open(0, life(1), 0);
+    record(10, List.of(subject("orders", 20, 6)));
+
+    record(11, List.of(subject("orders", 19, 5)));
+
+    assertThat(catalog.subjects(0, "", 10)).containsExactly(subject("orders", 20, 6));
   }
 
   @Test

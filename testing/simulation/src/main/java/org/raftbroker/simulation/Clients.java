@@ -196,7 +196,7 @@ final class Clients {
     // A caller may have looked up the shard just before a split.
     Shard shard =
         world.chance(0.1)
-            ? engine.shards.get(cluster.first.shardOf(message.subject()))
+            ? engine.shards.get(engine.firstLayout.shardOf(message.subject()))
             : engine.shards.of(message.subject());
     CompletableFuture<Outcome> answer = shard.publish(List.of(message));
     var unused =

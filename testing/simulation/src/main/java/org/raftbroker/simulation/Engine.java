@@ -25,6 +25,7 @@ import org.raftbroker.engine.subscription.DeliveryConfig;
 import org.raftbroker.engine.subscription.Feeds;
 import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
+import org.raftbroker.message.Layout;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
@@ -54,6 +55,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
   private static final long LEADERLESS_MILLIS = 5_000;
 
   final SimulatedProcess process;
+  final Layout firstLayout;
   final ReplicatedShards shards;
   final Groups groups;
   final RetentionPolicies retention;
@@ -87,9 +89,10 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
     for (int shard = known; shard < node.replicas.size(); shard++) {
       known = node.replicas.get(shard).serves() ? shard + 1 : known;
     }
+    firstLayout = cluster.first.atLeast(known);
     shards =
         new ReplicatedShards(
-            cluster.first.atLeast(known),
+            firstLayout,
             number -> {
               SimulatedRaft.Replica replica = node.replicas.get(number);
               return new ReplicatedShard(number, replica, replica.reader(), replica, shared);
