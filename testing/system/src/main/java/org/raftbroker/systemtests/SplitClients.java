@@ -24,6 +24,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionTimeoutException;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.client.StartAt;
@@ -31,6 +32,7 @@ import org.raftbroker.client.Subscription;
 import org.raftbroker.client.SubscriptionOptions;
 import org.raftbroker.localservers.LocalPostgres;
 import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.workers.ExactlyOnce;
@@ -83,6 +85,10 @@ final class SplitClients implements AutoCloseable {
     for (int number = 0; number < 2; number++) {
       workers.add(new WorkerProcess(number, directory, GROUP, jdbcUrl, nodes));
     }
+    // A worker that finds no node at its start ends, so nothing may fail before they are in.
+    Awaitility.await("the workers are connected")
+        .atMost(PATIENCE)
+        .until(() -> group().getWorkers() == workers.size());
     client.publish("jobs.first", ByteString.copyFromUtf8("first")).join();
     try (Subscription first = client.subscribe(JOBS, StartAt.earliest())) {
       firstPosition = first.next().getPosition();
@@ -154,11 +160,14 @@ final class SplitClients implements AutoCloseable {
         .atMost(bound)
         .until(() -> answers.stream().allMatch(CompletableFuture::isDone));
     answers.forEach(CompletableFuture::join);
+    long jobs = answers.size() + 1L;
     live.finish(bound);
     new Reader().finish(bound);
-    Awaitility.await("all jobs are settled")
-        .atMost(bound)
-        .until(() -> client.groups().describe(GROUP).join().getBacklog() == 0);
+    try {
+      Awaitility.await().atMost(bound).until(() -> group().getBacklog() == 0);
+    } catch (ConditionTimeoutException e) {
+      return List.of("not all of %s jobs are settled: %s".formatted(jobs, group()));
+    }
     List<WorkEvent> events = new ArrayList<>();
     for (WorkerProcess worker : workers) {
       worker.close();
@@ -174,9 +183,8 @@ final class SplitClients implements AutoCloseable {
                 places.forEach(place -> findings.add(violation + " " + place));
               }
             });
-    long jobs = answers.size() + 1L;
     List<Long> effects = effects();
-    long settled = client.groups().describe(GROUP).join().getSettled();
+    long settled = group().getSettled();
     String counts =
         "jobs %s, settled %s, effects %s, distinct %s"
             .formatted(jobs, settled, effects.get(0), effects.get(1));
@@ -185,6 +193,10 @@ final class SplitClients implements AutoCloseable {
       findings.add(counts);
     }
     return findings;
+  }
+
+  private GroupDescription group() {
+    return client.groups().describe(GROUP).join();
   }
 
   private List<Long> effects() throws SQLException {
