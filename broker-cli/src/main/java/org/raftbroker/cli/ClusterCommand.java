@@ -238,7 +238,7 @@ final class ClusterCommand implements Callable<Integer> {
   @Command(
       description = {
         "Doubles the shards, so that more nodes can share the work; waits until replicas are spread.",
-        "Clients notice nothing, and it cannot be undone. Continues a doubling that is in progress."
+        "Clients continue as after an election, and it cannot be undone. Continues a doubling that is in progress."
             + " Progress goes to standard error; Ctrl-C ends only the waiting."
       })
   void split(

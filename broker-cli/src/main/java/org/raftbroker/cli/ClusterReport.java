@@ -31,6 +31,10 @@ final class ClusterReport {
     if (map != null && !map.getClusterId().isEmpty()) {
       lines.add("id " + map.getClusterId() + ", " + new UpgradeReport(map).text());
     }
+    String split = SplitPlan.progress(view);
+    if (!split.isEmpty()) {
+      lines.add("split: " + split);
+    }
     String rebalance = view.rebalance();
     if (!rebalance.isEmpty()) {
       lines.add("rebalance: " + rebalance);
@@ -148,6 +152,7 @@ final class ClusterReport {
       json.put("upgrade", new UpgradeReport(map).json());
       json.put("mapVersion", map.getVersion());
       json.put("replicas", map.getReplicas());
+      json.put("targetShards", map.getTargetShards());
       json.put(
           "rebalance",
           Json.object(

@@ -32,9 +32,9 @@ record SplitPlan(int shards) implements MoveGoal {
     if (map.getTargetShards() == 0) {
       throw refused("the nodes run a version that cannot split; upgrade them to 1.1 or later");
     }
-    boolean isSplitting = map.getTargetShards() > map.getShardsCount() || pruning(view) > 0;
+    boolean isSplitting = !progress(view).isEmpty();
     int shards = wanted != null ? wanted : map.getTargetShards() * (isSplitting ? 1 : 2);
-    if (!isSplitting && shards == 2 * map.getShardsCount()) {
+    if (shards == 2 * map.getTargetShards()) {
       List<String> obstacles = obstacles(view);
       if (!obstacles.isEmpty()) {
         throw refused("the shards cannot be split now: " + String.join("; ", obstacles));
@@ -45,6 +45,9 @@ record SplitPlan(int shards) implements MoveGoal {
 
   private static List<String> obstacles(ClusterView view) {
     List<String> obstacles = new ArrayList<>();
+    if (!progress(view).isEmpty()) {
+      obstacles.add("the last split is still " + progress(view));
+    }
     for (ShardReplicas shard : view.shards()) {
       unhealthy(shard).ifPresent(obstacles::add);
     }
@@ -89,11 +92,10 @@ record SplitPlan(int shards) implements MoveGoal {
         : Optional.empty();
   }
 
-  private static long pruning(ClusterView view) {
-    return view.shards().stream()
-        .filter(
-            shard -> shard.replicas().stream().anyMatch(placed -> placed.replica().getPruning()))
-        .count();
+  /** Returns what the doubling in progress is doing; empty if there is none. */
+  static String progress(ClusterView view) {
+    ClusterDescription map = view.map();
+    return map == null ? "" : new SplitPlan(map.getTargetShards()).splitting(view, map);
   }
 
   private static Failure refused(String why) {
@@ -103,6 +105,12 @@ record SplitPlan(int shards) implements MoveGoal {
   @Override
   public String left(ClusterView view) {
     ClusterDescription map = Objects.requireNonNull(view.map());
+    String splitting = splitting(view, map);
+    boolean isSpread = view.moving().isEmpty() && map.getMisplacedCount() == 0;
+    return splitting.isEmpty() && !isSpread ? "spreading the replicas" : splitting;
+  }
+
+  private String splitting(ClusterView view, ClusterDescription map) {
     if (map.getShardsCount() < shards) {
       int next = map.getShardsCount() - shards / 2;
       return "splitting shard %s (%s of %s)%s"
@@ -112,10 +120,13 @@ record SplitPlan(int shards) implements MoveGoal {
               shards / 2,
               view.shard(next).flatMap(SplitPlan::unhealthy).map(why -> ", but " + why).orElse(""));
     }
-    long pruning = pruning(view);
-    if (pruning > 0) {
-      return "deleting the other half from " + Quantity.count(pruning, "shard");
-    }
-    return view.moving().isEmpty() && map.getMisplacedCount() == 0 ? "" : "spreading the replicas";
+    long pruning = view.shards().stream().filter(SplitPlan::isPruning).count();
+    return pruning == 0 ? "" : "deleting the other half from " + Quantity.count(pruning, "shard");
+  }
+
+  /** Ignores arriving replicas, which repeat the pruning as they replay the log. */
+  private static boolean isPruning(ShardReplicas shard) {
+    return shard.replicas().stream()
+        .anyMatch(placed -> placed.replica().getPruning() && shard.votes(placed.memberId()));
   }
 }

@@ -3,6 +3,7 @@ package org.raftbroker.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.admin.ClusterDescription;
@@ -53,6 +54,28 @@ class SplitPlanTest {
 
     assertThat(SplitPlan.of(view(), null)).isEqualTo(plan).isEqualTo(new SplitPlan(2));
     assertThat(plan.left(view())).isEqualTo("deleting the other half from 1 shard");
+  }
+
+  @Test
+  void theNextDoublingWaitsForTheLastOne() {
+    map.setTargetShards(2).addShards(ShardPlacement.newBuilder().setShard(1).addReplicas("n1"));
+    n1.getReplicasBuilder(0).setPruning(true);
+
+    assertThatThrownBy(() -> SplitPlan.of(view(), 4))
+        .isInstanceOfSatisfying(
+            Failure.class,
+            failure -> assertThat(failure.text()).contains("the last split is still deleting"));
+  }
+
+  @Test
+  void theReportShowsASplitThatWaits() {
+    assertThat(ClusterReport.text(view(), List.of())).noneMatch(line -> line.startsWith("split"));
+
+    map.setTargetShards(2);
+    n2.getReplicasBuilder(0).setProblem("the disk hangs");
+
+    assertThat(ClusterReport.text(view(), List.of()))
+        .contains("split: splitting shard 0 (1 of 1), but shard 0 has no healthy replica on n2");
   }
 
   private static NodeDescription.Builder node(String id, Replica.Role role) {

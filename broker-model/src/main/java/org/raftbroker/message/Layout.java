@@ -51,6 +51,11 @@ public record Layout(int first, int count) {
     return 2 * base(count);
   }
 
+  /** Returns the count with which the doubling in progress ends, or else the present one. */
+  public int target() {
+    return count == base(count) ? count : doubled();
+  }
+
   /** Returns the count after the last complete doubling on the way to so many shards. */
   private int base(int shards) {
     return first * Integer.highestOneBit(shards / first);

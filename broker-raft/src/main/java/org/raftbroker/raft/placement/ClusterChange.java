@@ -79,7 +79,7 @@ public final class ClusterChange {
     if (shards != doubled) {
       throw new BrokerException(
           Reason.SPLIT_REFUSED,
-          "%s shards cannot become %s; a split doubles them, so the next number is %s"
+          "the number of shards cannot go from %s to %s; a split doubles it, so the next number is %s"
               .formatted(count, shards, doubled));
     }
     if (shards > Layout.MAX_SHARDS) {

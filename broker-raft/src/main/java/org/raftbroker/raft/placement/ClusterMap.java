@@ -160,14 +160,18 @@ public record ClusterMap(
         unknown);
   }
 
-  /** Returns the map with every shard of a layout. Those that it lacks are where they were made. */
+  /**
+   * Returns the map with every shard of a layout. Those that it lacks are where they were made. A
+   * doubling that has begun will be completed, also if a restore has ended in the middle of it.
+   */
   public ClusterMap withShards(Layout layout) {
     return layout.count() <= placements.size()
         ? this
         : withPlacements(
-            IntStream.range(0, layout.count())
-                .mapToObj(shard -> likelyPlacement(shard, layout))
-                .toList());
+                IntStream.range(0, layout.count())
+                    .mapToObj(shard -> likelyPlacement(shard, layout))
+                    .toList())
+            .withTargetShards(Math.max(targetShards, layout.target()));
   }
 
   ClusterMap withTargetShards(int target) {

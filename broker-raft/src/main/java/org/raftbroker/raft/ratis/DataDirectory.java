@@ -33,6 +33,7 @@ import org.raftbroker.raft.health.DiskConfig;
  * </pre>
  */
 public final class DataDirectory implements AutoCloseable {
+  private static final String SHARDS = "shards";
   private static final String DISK = "disk";
 
   private final Path root;
@@ -66,7 +67,7 @@ public final class DataDirectory implements AutoCloseable {
       Properties wanted = new Properties();
       wanted.setProperty("cluster", cluster);
       wanted.setProperty("node", nodeId);
-      wanted.setProperty("shards", Integer.toString(shards));
+      wanted.setProperty(SHARDS, Integer.toString(shards));
       wanted.setProperty("archive", Boolean.toString(archive));
       Path file = root.resolve("node.properties");
       if (Files.exists(file)) {
@@ -114,6 +115,12 @@ public final class DataDirectory implements AutoCloseable {
 
   private static Properties check(Properties wanted, Path file) throws IOException {
     Properties found = Durable.read(file);
+    if (!wanted.getProperty(SHARDS).equals(found.getProperty(SHARDS))) {
+      throw new IOException(
+          String.format(
+              "%s belongs to a cluster that began with shards \"%s\", the configuration says \"%s\"; set cluster.shards back, also after a split: only 'brokerctl cluster split' adds shards",
+              file.getParent(), found.getProperty(SHARDS), wanted.getProperty(SHARDS)));
+    }
     for (String key : wanted.stringPropertyNames()) {
       if (!wanted.getProperty(key).equals(found.getProperty(key))) {
         throw new IOException(

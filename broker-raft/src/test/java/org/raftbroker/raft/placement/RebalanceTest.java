@@ -154,6 +154,15 @@ class RebalanceTest {
   }
 
   @Test
+  void aRestoreIntoTheMiddleOfADoublingCompletesIt() {
+    ClusterMap restored = ClusterMap.of(3, 2, List.of());
+
+    assertThat(restored.withShards(new Layout(2, 3)).targetShards()).isEqualTo(4);
+    assertThat(restored.withShards(new Layout(2, 4)).targetShards()).isEqualTo(4);
+    assertThat(restored.withShards(new Layout(2, 5)).targetShards()).isEqualTo(8);
+  }
+
+  @Test
   void aSplitNeedsTheLevelAndDoublesUpToTheLimit() {
     ClusterMap old = ClusterMap.of(3, 24, List.of()).withLevels(new Levels(1, 1, 0, 0));
     ClusterMap finalized = old.withLevels(new Levels(2, 2, 0, 0));
