@@ -15,11 +15,14 @@ public final class FeatureLevel {
   /** The level of release 1.1, from which on shards can be split. */
   public static final int SPLITS = 2;
 
+  /** The level of release 1.2, which bounds the work per log entry and isolates tenants. */
+  public static final int ISOLATION = 3;
+
   private FeatureLevel() {}
 
   /** Returns the highest level that this program can read and write. */
   public static int supported() {
-    return SPLITS;
+    return ISOLATION;
   }
 
   /** Returns the explanation why this program cannot use {@code what}, which has a higher level. */
