@@ -4,7 +4,7 @@
 
   <groupId>org.raftbroker</groupId>
   <artifactId>raftbroker</artifactId>
-  <version>1.1.0</version>
+  <version>${revision}</version>
   <packaging>pom</packaging>
   <name>RaftBroker</name>
   <description>A clustered gRPC message broker: Raft decides the order and the ids; no acknowledged message is lost.</description>
@@ -37,6 +37,8 @@
   </modules>
 
   <properties>
+    <!-- The version of the server, the clients and the chart. After changing it, run deploy/kustomize/render. -->
+    <revision>1.2.0-SNAPSHOT</revision>
     <!-- Which tests run, as an expression of JUnit's tags. ./test sets it for each tier (CONTRIBUTING.md). -->
     <tests.tags>any() | none()</tests.tags>
     <!-- Test classes at a time, each in a Java of its own: most wait for timers and servers more than for a processor. -->
@@ -131,6 +133,14 @@
         <groupId>tools.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
         <version>${jackson.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <!-- Only the Cassandra driver uses Jackson 2, and it requests a version affected by GHSA-5jmj-h7xm-6q6v. -->
+        <groupId>com.fasterxml.jackson</groupId>
+        <artifactId>jackson-bom</artifactId>
+        <version>2.22.4</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -624,6 +634,25 @@
                   <maxJdkVersion>${maven.compiler.release}</maxJdkVersion>
                 </enforceBytecodeVersion>
               </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <!-- Resolves the revision property in the POMs that "mvn install" copies. -->
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <version>1.7.3</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>flatten</goal>
+            </goals>
+            <phase>verify</phase>
+            <configuration>
+              <flattenMode>resolveCiFriendliesOnly</flattenMode>
+              <outputDirectory>${project.build.directory}</outputDirectory>
+              <updatePomFile>true</updatePomFile>
             </configuration>
           </execution>
         </executions>

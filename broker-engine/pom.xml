@@ -5,7 +5,7 @@
   <parent>
     <groupId>org.raftbroker</groupId>
     <artifactId>raftbroker</artifactId>
-    <version>1.1.0</version>
+    <version>${revision}</version>
   </parent>
 
   <artifactId>broker-engine</artifactId>

@@ -570,11 +570,11 @@ def problems_of(*command):
 
 def versions():
     """The chart has the project's version, which is also the default tag of the image."""
-    project = re.search(r"^  <version>(.*)</version>", (ROOT / "pom.xml").read_text(), re.MULTILINE)[1]
+    project = re.search(r"<revision>(.*)</revision>", (ROOT / "pom.xml").read_text())[1]
     of_chart = yaml.safe_load((ROOT / "deploy" / "Chart.yaml").read_text())
     for key in ("version", "appVersion"):
         if of_chart[key] != project:
-            yield f"{key} is {of_chart[key]} in Chart.yaml, but pom.xml has {project}"
+            yield f"{key} is {of_chart[key]} in Chart.yaml, but pom.xml has {project}; run deploy/kustomize/render"
 
 
 def wrong_values():

@@ -28,6 +28,7 @@
       <outputDirectory>bin</outputDirectory>
       <excludes>
         <exclude>release</exclude>
+        <exclude>version</exclude>
       </excludes>
       <fileMode>0755</fileMode>
     </fileSet>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>org.raftbroker</groupId>
     <artifactId>raftbroker</artifactId>
-    <version>1.1.0</version>
+    <version>${revision}</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
 
@@ -41,7 +41,7 @@
       <!-- Nothing of it is on the class path. This puts the copying of the server's libraries before this module. -->
       <groupId>org.raftbroker</groupId>
       <artifactId>test-servers-cassandra</artifactId>
-      <version>${project.version}</version>
+      <version>0</version>
       <type>pom</type>
       <scope>provided</scope>
       <exclusions>

@@ -6,7 +6,8 @@
        was released with. They are copied to target/lib and are on nobody's class path. -->
   <groupId>org.raftbroker</groupId>
   <artifactId>test-servers-cassandra</artifactId>
-  <version>1.1.0</version>
+  <!-- Never released. -->
+  <version>0</version>
   <packaging>pom</packaging>
   <name>RaftBroker test servers: Apache Cassandra</name>
 

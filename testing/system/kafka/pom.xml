@@ -5,7 +5,8 @@
 
   <groupId>org.raftbroker</groupId>
   <artifactId>kafka-server</artifactId>
-  <version>1.1.0</version>
+  <!-- Never released. -->
+  <version>0</version>
   <packaging>pom</packaging>
 
   <dependencies>
