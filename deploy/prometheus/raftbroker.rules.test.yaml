@@ -352,6 +352,21 @@ tests:
               description: "It differs by -1h 0m 0s from most nodes' clocks. Until it is right, the node uses their time."
               runbook: "docs/operations.md#a-clock-is-wrong"
       - {alertname: RaftBrokerClockWrong, eval_time: 20m, exp_alerts: []}
+  - name: "RaftBrokerTaskFailing: fires while the condition lasts"
+    interval: 1m
+    input_series:
+      - {series: 'broker_task_problem{job="raftbroker", instance="n1:1", task="removal"}', values: '0x5 1x10 0x10'}
+    alert_rule_test:
+      - {alertname: RaftBrokerTaskFailing, eval_time: 6m, exp_alerts: []}
+      - alertname: RaftBrokerTaskFailing
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1", task: removal}
+            exp_annotations:
+              summary: "Background task removal is failing or stuck on n1:1"
+              description: "Run brokerctl cluster to see the shard and the last error."
+              runbook: "docs/operations.md#a-background-task-is-failing"
+      - {alertname: RaftBrokerTaskFailing, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerCertificateExpiring: until it is renewed"
     interval: 1m
     input_series:

@@ -160,6 +160,15 @@ groups:
           summary: The clock of {{ $labels.instance }} is wrong
           description: It differs by {{ $value | humanizeDuration }} from most nodes' clocks. Until it is right, the node uses their time.
           runbook: docs/operations.md#a-clock-is-wrong
+      - alert: RaftBrokerTaskFailing
+        expr: broker_task_problem == 1
+        for: 3m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Background task {{ $labels.task }} is failing or stuck on {{ $labels.instance }}
+          description: Run brokerctl cluster to see the shard and the last error.
+          runbook: docs/operations.md#a-background-task-is-failing
       - alert: RaftBrokerCertificateExpiring
         expr: broker_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         for: 5m

@@ -316,7 +316,7 @@ type NodeDescription struct {
 	Replicas      []*Replica `protobuf:"bytes,7,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	Subscriptions int64      `protobuf:"varint,8,opt,name=subscriptions,proto3" json:"subscriptions,omitempty"`
 	Activity      *Activity  `protobuf:"bytes,9,opt,name=activity,proto3" json:"activity,omitempty"`
-	// Why the node is not ready, and what else does not work, such as full disks; the same text as /readyz.
+	// Why the node is not ready, and what else does not work, such as full disks or failing background tasks.
 	Problems []string `protobuf:"bytes,10,rep,name=problems,proto3" json:"problems,omitempty"`
 	// Free bytes on the node's disk, beyond its reserve.
 	SpareDiskBytes int64 `protobuf:"varint,11,opt,name=spare_disk_bytes,json=spareDiskBytes,proto3" json:"spare_disk_bytes,omitempty"`

@@ -53,6 +53,10 @@ final class ArchitectureRulesTest {
       wrong(
           "onlyTheSchedulerHasClocksAndThreads", "engine.queue", "Object escape = " + escape + ";");
     }
+    wrong(
+        "periodicTasksUseTheScheduler",
+        "raft.ratis",
+        "Object f = java.util.concurrent.Executors.newScheduledThreadPool(1).scheduleAtFixedRate(null, 1, 1, null);");
     wrong("config", "config", "org.slf4j.Logger log;");
     wrong("group", "group", "org.raftbroker.storage.ShardReader reader;");
     wrong("retention", "retention", "org.raftbroker.storage.ShardReader reader;");

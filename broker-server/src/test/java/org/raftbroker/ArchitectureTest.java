@@ -195,6 +195,17 @@ final class ArchitectureTest {
                   "is a clock, a hidden timer or the common pool",
                   ArchitectureTest::escapesTheScheduler));
 
+  /** An executor silently cancels a periodic task after its first exception. */
+  @ArchTest
+  static final ArchRule periodicTasksUseTheScheduler =
+      noClasses()
+          .should()
+          .accessTargetWhere(
+              describe(
+                  "schedules a periodic task",
+                  (JavaAccess<?> access) ->
+                      access.getName().matches("schedule(AtFixedRate|WithFixedDelay)")));
+
   private static boolean escapesTheScheduler(JavaAccess<?> access) {
     String target = access.getTarget().getFullName();
     return target.matches(

@@ -52,7 +52,9 @@ final class ClusterProblems {
       String why = String.join("; ", member.description().getProblemsList());
       if (!member.description().getReady() && needed) {
         problems.add("member " + id + " is not ready" + (why.isEmpty() ? "" : ": " + why));
-      } else if (member.description().getReady() && !why.isEmpty()) {
+      } else if (!why.isEmpty()
+          && (member.description().getReady()
+              || view.membership(id).equals(Optional.of(ClusterMember.State.ACTIVE)))) {
         problems.add("member " + id + ": " + why);
       }
       if (!member.description().getNodeId().equals(id)) {

@@ -40,7 +40,20 @@ public interface Scheduler extends Executor, AutoCloseable {
   @Override
   void close();
 
-  /** Runs a task after a delay, and again a period after the end of each run, even a failed one. */
+  /** Returns the background tasks, which this scheduler shares with its forks. */
+  BackgroundTasks tasks();
+
+  /** Registers a {@link BackgroundTask}, and runs its step periodically until {@link #close}. */
+  default void repeat(String name, Duration delay, Duration period, BackgroundTask.Step step) {
+    BackgroundTask task =
+        tasks().register(name).withTimeout(BackgroundTask.DEFAULT_TIMEOUT.plus(period));
+    every(delay, period, () -> task.run(step));
+  }
+
+  /**
+   * Runs a task after a delay, and again a period after the end of each run, even a failed one.
+   * Work that lasts as long as the node must run as a {@link BackgroundTask}; see {@link #repeat}.
+   */
   default Timer every(Duration delay, Duration period, Runnable task) {
     AtomicBoolean cancelled = new AtomicBoolean();
     schedule(

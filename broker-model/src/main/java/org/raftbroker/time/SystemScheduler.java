@@ -16,11 +16,20 @@ import org.slf4j.LoggerFactory;
  *
  * @param threads for example an event loop; must reject tasks only after its shutdown
  */
-public record SystemScheduler(ScheduledExecutorService threads) implements Scheduler {
+public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks tasks)
+    implements Scheduler {
   private static final Logger log = LoggerFactory.getLogger(SystemScheduler.class);
+
+  public SystemScheduler(ScheduledExecutorService threads) {
+    this(threads, new BackgroundTasks(System::nanoTime));
+  }
 
   /** Returns a scheduler with daemon threads of this name, which start with its first tasks. */
   public static Scheduler create(String name, int threads) {
+    return new SystemScheduler(pool(name, threads));
+  }
+
+  private static ScheduledExecutorService pool(String name, int threads) {
     var pool =
         new ScheduledThreadPoolExecutor(
             threads,
@@ -30,7 +39,7 @@ public record SystemScheduler(ScheduledExecutorService threads) implements Sched
               return thread;
             });
     pool.setRemoveOnCancelPolicy(true);
-    return new SystemScheduler(pool);
+    return pool;
   }
 
   @Override
@@ -63,17 +72,17 @@ public record SystemScheduler(ScheduledExecutorService threads) implements Sched
   }
 
   /** Reports a failure, which the executor would hide in a future. */
-  private static void run(Runnable task) {
+  private void run(Runnable task) {
     try {
       task.run();
     } catch (RuntimeException | Error e) {
-      log.atError().setCause(e).log("a task failed unexpectedly");
+      tasks.reportUncaught(e);
     }
   }
 
   @Override
   public Scheduler fork(String name, int count) {
-    return create(name, count);
+    return new SystemScheduler(pool(name, count), tasks);
   }
 
   @Override

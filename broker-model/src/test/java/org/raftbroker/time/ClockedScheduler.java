@@ -39,4 +39,9 @@ public record ClockedScheduler(Scheduler real, LongSupplier nanos) implements Sc
   public void close() {
     real.close();
   }
+
+  @Override
+  public BackgroundTasks tasks() {
+    return real.tasks();
+  }
 }

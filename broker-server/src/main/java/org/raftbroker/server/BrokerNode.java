@@ -68,6 +68,8 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCertificates;
@@ -117,7 +119,7 @@ public final class BrokerNode {
   private final Scheduler scheduler = SystemScheduler.create("timer", 1);
 
   /** Has a thread for each regular check, because they may wait for disks and other nodes. */
-  private final Scheduler upkeep = scheduler.fork("upkeep", 7);
+  private final Scheduler upkeep = scheduler.fork("upkeep", 10);
 
   private final CatchUp catchUp;
   private final WarmUp warmUp;
@@ -257,7 +259,7 @@ public final class BrokerNode {
             security.quotas,
             delivery,
             () -> readiness().ready(),
-            () -> readiness().reasons(),
+            this::problems,
             metrics::activity,
             ratis::spareDiskBytes);
     grpc =
@@ -288,6 +290,7 @@ public final class BrokerNode {
     metrics.watch(dispatchers);
     metrics.watchPatterns(patterns::subscriptions);
     metrics.watch(membership);
+    metrics.watch(scheduler.tasks());
     metrics.watch(config.node().dataDir(), budget.reserveBytes());
     metrics.watchBackup(() -> map.map().backupMillis());
     metrics.watchUpgrade(
@@ -351,7 +354,8 @@ public final class BrokerNode {
     clock.start(upkeep);
     ratis.start(applied);
     if (sharedStorage != null) {
-      sharedStorage.start(ratis.shards(), recoverFromArchive, clock::millis, metrics);
+      sharedStorage.start(
+          ratis.shards(), recoverFromArchive, clock::millis, metrics, scheduler.tasks());
     }
     delivery.start();
     dispatchers.start();
@@ -360,10 +364,11 @@ public final class BrokerNode {
     sweepers.start();
     grpc.start();
     // Waits some seconds for other nodes if they are starting too. Shards elect leaders meanwhile.
-    membership.start();
+    membership.start(upkeep);
     controlPlane.start(upkeep);
     security.start(upkeep);
-    upkeep.every(Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
+    upkeep.repeat("readiness", Duration.ZERO, READINESS_PERIOD, this::checkReadiness);
+    scheduler.every(READINESS_PERIOD, READINESS_PERIOD, scheduler.tasks()::logProblems);
     started = true;
     log.atInfo()
         .addKeyValue("node", config.node().id())
@@ -407,12 +412,14 @@ public final class BrokerNode {
    */
   Readiness hurry(Duration patience) throws InterruptedException {
     CountDownLatch ready = new CountDownLatch(1);
+    // Not among the node's tasks, because it ends; the regular tasks report lasting failures.
+    BackgroundTask startup = new BackgroundTasks(System::nanoTime).register("startup");
     Scheduler.Timer steps =
         upkeep.every(
             Duration.ZERO,
             HURRIED_PERIOD,
             () -> {
-              controlPlane.step();
+              startup.run(controlPlane::step);
               if (checkReadiness()) {
                 ready.countDown();
               }
@@ -420,6 +427,16 @@ public final class BrokerNode {
     var unused = ready.await(patience.toNanos(), TimeUnit.NANOSECONDS);
     steps.cancel();
     return readiness();
+  }
+
+  /**
+   * Returns everything that an operator should check. Unlike {@code /readyz}, it is only for
+   * authorized callers, because the error of a task may name a subject. Any thread; does not block.
+   */
+  private List<String> problems() {
+    List<String> problems = new ArrayList<>(readiness().reasons());
+    problems.addAll(scheduler.tasks().problems());
+    return problems;
   }
 
   /** Returns whether clients should use this node. Any thread; does not block. */
@@ -495,9 +512,10 @@ public final class BrokerNode {
     log.atInfo().addKeyValue("node", config.node().id()).log("node stopping");
     long deadline = System.nanoTime() + config.shutdown().timeout().toNanos();
     stopping = true;
+    scheduler.tasks().close();
     upkeep.close();
     grpc.serving(false);
-    controlPlane.close();
+
     if (sharedStorage != null) {
       sharedStorage.stopArchiving();
     }

@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.proto.cluster.BootstrapResponse;
@@ -36,10 +38,10 @@ import org.slf4j.LoggerFactory;
 /**
  * This node's part in the cluster. It follows the cluster map and moves its replicas accordingly,
  * enters this node into the map, and places the replicas of all nodes and finalizes upgrades while
- * it leads the shard that keeps the map. The thread that owns the node calls {@link #start} and
- * {@link #close}; any thread may call the rest.
+ * it leads the shard that keeps the map. The thread that owns the node calls {@link #start} ; any
+ * thread may call the rest.
  */
-final class ControlPlane implements AutoCloseable {
+final class ControlPlane {
   private static final Logger log = LoggerFactory.getLogger(ControlPlane.class);
 
   private final NodeConfig config;
@@ -229,7 +231,7 @@ final class ControlPlane implements AutoCloseable {
         && ratis.restorePoint().isEmpty()) {
       log.atWarn().log("restore.from has no effect, because this disk belongs to a cluster");
     }
-    follower.start();
+    follower.start(upkeep);
     join.start(upkeep);
     placement.start(upkeep);
     upgrade.start(upkeep);
@@ -237,7 +239,7 @@ final class ControlPlane implements AutoCloseable {
   }
 
   /** Does now what the timers of {@link #start} would do next. May block. */
-  void step() {
+  void step() throws InterruptedException, ExecutionException, TimeoutException, IOException {
     placement.reconcile();
     join.step();
     upgrade.step();
@@ -253,10 +255,5 @@ final class ControlPlane implements AutoCloseable {
 
   ClusterJoin join() {
     return join;
-  }
-
-  @Override
-  public void close() {
-    follower.close();
   }
 }

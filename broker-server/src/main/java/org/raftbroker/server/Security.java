@@ -13,6 +13,7 @@ import org.raftbroker.server.access.CurrentPolicy;
 import org.raftbroker.server.access.SecurityConfig;
 import org.raftbroker.server.access.Tokens;
 import org.raftbroker.server.cluster.MapEditor;
+import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
@@ -30,15 +31,15 @@ final class Security {
    */
   private static final int COUNT_PAUSE_FACTOR = 20;
 
+  /** For one count and the pause after it. */
+  private static final Duration COUNT_TIMEOUT = Duration.ofMinutes(30);
+
   final CurrentPolicy policy;
   final Access access;
   final Quotas quotas;
 
   private final @Nullable NodeCertificates certificates;
   private final Shards shards;
-
-  // Only touched by the task that reloads.
-  private String lastProblem = "";
 
   Security(
       SecurityConfig config,
@@ -55,17 +56,19 @@ final class Security {
   }
 
   void start(Scheduler upkeep) {
-    upkeep.every(Duration.ZERO, PERIOD, this::count);
+    BackgroundTask usage = upkeep.tasks().register("tenant-usage").withTimeout(COUNT_TIMEOUT);
+    upkeep.every(Duration.ZERO, PERIOD, () -> usage.run(this::count));
     NodeCertificates files = certificates;
     if (files != null) {
-      upkeep.every(
+      upkeep.repeat(
+          "stream-credentials",
           Duration.ZERO,
           PERIOD,
           () -> {
             policy.confirm();
             access.checkStreams();
-            reload(files);
           });
+      upkeep.repeat("certificate-reload", Duration.ZERO, PERIOD, () -> reload(files));
     }
   }
 
@@ -79,32 +82,20 @@ final class Security {
         : "the node has not learned the permissions yet";
   }
 
-  private void count() {
+  private void count() throws InterruptedException, ExecutionException {
     long begin = System.nanoTime();
-    try {
-      quotas.count(shards);
-      TimeUnit.NANOSECONDS.sleep(COUNT_PAUSE_FACTOR * (System.nanoTime() - begin));
-    } catch (ExecutionException e) {
-      log.atDebug().setCause(e).log("cannot count what tenants store; the last count applies");
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    quotas.count(shards);
+    TimeUnit.NANOSECONDS.sleep(COUNT_PAUSE_FACTOR * (System.nanoTime() - begin));
   }
 
-  private void reload(NodeCertificates files) {
+  private static void reload(NodeCertificates files) throws IOException {
     try {
       if (files.reload()) {
         log.atInfo().addKeyValue("expires", files.expires()).log("certificates reloaded");
       }
-      lastProblem = "";
     } catch (IOException e) {
-      String problem = String.valueOf(e.getMessage());
-      if (!problem.equals(lastProblem) && !Thread.currentThread().isInterrupted()) {
-        lastProblem = problem;
-        log.atWarn()
-            .addKeyValue("why", problem)
-            .log("new certificates cannot be used; keeping the old ones");
-      }
+      throw new IOException(
+          "new certificates cannot be used; keeping the old ones: " + e.getMessage(), e);
     }
   }
 }

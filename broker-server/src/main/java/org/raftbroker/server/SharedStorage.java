@@ -10,6 +10,7 @@ import org.raftbroker.raft.archive.Archiver;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.postgres.PostgresCatalog;
+import org.raftbroker.time.BackgroundTasks;
 
 /**
  * The databases that all nodes share, and the archiver that fills them. Used by the thread that
@@ -38,9 +39,11 @@ final class SharedStorage {
       ReplicatedShards shards,
       boolean recover,
       LongSupplier clockMillis,
-      ArchiveObserver observer) {
+      ArchiveObserver observer,
+      BackgroundTasks tasks) {
     archiver =
-        new Archiver(shards, archive, catalog, config.archive(), recover, clockMillis, observer);
+        new Archiver(
+            shards, archive, catalog, config.archive(), recover, clockMillis, observer, tasks);
     archiver.start();
   }
 

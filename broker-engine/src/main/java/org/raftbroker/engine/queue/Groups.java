@@ -52,8 +52,7 @@ import org.raftbroker.proto.peer.PageQuery;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import org.raftbroker.time.BackgroundTask;
 
 /**
  * The cluster's groups. A change goes to shard 0 first, and is then copied to the others. If a node
@@ -61,7 +60,6 @@ import org.slf4j.LoggerFactory;
  * fail with a {@link BrokerException}.
  */
 public record Groups(Leaders leaders, InstantSource clock) {
-  private static final Logger log = LoggerFactory.getLogger(Groups.class);
 
   /** The shard that says which groups exist. */
   static final int SHARD = 0;
@@ -207,31 +205,28 @@ public record Groups(Leaders leaders, InstantSource clock) {
    */
   public void startRepairs(int shard) {
     if (shard != SHARD) {
-      repairLater(shard, "");
+      repairLater(leaders.scheduler().tasks().register("group-repair", shard), shard, "");
     }
   }
 
-  private void repairLater(int shard, String afterName) {
+  private void repairLater(BackgroundTask task, int shard, String afterName) {
     var unused =
         leaders
             .scheduler()
             .after(REPAIR_PERIOD)
             .thenCompose(
                 due ->
-                    shard < leaders.count()
-                            && leaders.selfId().equals(leaders.shards().get(shard).leaderId())
-                        ? repair(shard, afterName)
-                        : completedFuture(""))
+                    task.track(
+                        () ->
+                            shard < leaders.count()
+                                    && leaders
+                                        .selfId()
+                                        .equals(leaders.shards().get(shard).leaderId())
+                                ? repair(shard, afterName)
+                                : completedFuture("")))
             .whenComplete(
-                (lastName, failure) -> {
-                  if (failure != null) {
-                    log.atDebug()
-                        .setCause(failure)
-                        .addKeyValue("shard", shard)
-                        .log("cannot compare the groups with shard 0; retrying");
-                  }
-                  repairLater(shard, failure == null ? lastName : afterName);
-                });
+                (lastName, failure) ->
+                    repairLater(task, shard, failure == null ? lastName : afterName));
   }
 
   /** Repairs one page, and returns the name after which the next one begins. */

@@ -20,9 +20,8 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The cluster's retention policies. A change goes to shard 0 first, and is then copied to the
@@ -36,7 +35,6 @@ public record RetentionPolicies(
     Shards shards,
     BiFunction<Integer, GroupRequest.Builder, CompletableFuture<GroupResponse>> ask,
     Scheduler scheduler) {
-  private static final Logger log = LoggerFactory.getLogger(RetentionPolicies.class);
 
   private static final int MAX_ATTEMPTS = 20;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
@@ -147,29 +145,23 @@ public record RetentionPolicies(
    */
   public void startRepairs(int shard) {
     if (shard != 0) {
-      repairLater(shard);
+      repairLater(scheduler.tasks().register("retention-repair", shard), shard);
     }
   }
 
-  private void repairLater(int shard) {
+  private void repairLater(BackgroundTask task, int shard) {
     var unused =
         scheduler
             .after(REPAIR_PERIOD)
             .thenCompose(
                 due ->
-                    shard < shards.layout().count() && selfId.equals(shards.get(shard).leaderId())
-                        ? repair(shard)
-                        : completedFuture(false))
-            .whenComplete(
-                (repaired, failure) -> {
-                  if (failure != null) {
-                    log.atDebug()
-                        .setCause(failure)
-                        .addKeyValue("shard", shard)
-                        .log("cannot compare the retention policies with shard 0; retrying");
-                  }
-                  repairLater(shard);
-                });
+                    task.track(
+                        () ->
+                            shard < shards.layout().count()
+                                    && selfId.equals(shards.get(shard).leaderId())
+                                ? repair(shard)
+                                : completedFuture(false)))
+            .whenComplete((repaired, failure) -> repairLater(task, shard));
   }
 
   private CompletableFuture<Boolean> repair(int shard) {

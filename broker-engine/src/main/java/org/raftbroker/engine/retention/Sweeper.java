@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -25,12 +26,9 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.raftbroker.storage.RetentionPlan;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
-import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
+import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
  * Proposes the subjects of one shard from which their policies remove something, while this node
@@ -41,7 +39,6 @@ import org.slf4j.event.Level;
  * <p>Its tasks run one after the other. {@link #onChanged} is for the apply thread.
  */
 final class Sweeper {
-  private static final Logger log = LoggerFactory.getLogger(Sweeper.class);
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -57,9 +54,6 @@ final class Sweeper {
 
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;
 
-  /** An election causes fewer failures than this. */
-  private static final int FAILURES_TO_WARN = 10;
-
   private final ReplicatedShard shard;
   private final ShardReader reader;
   private final InstantSource clock;
@@ -73,7 +67,6 @@ final class Sweeper {
   private long collectedNanos;
   private @Nullable SubjectWalk walk;
   private long walkedNanos;
-  private long failures;
 
   Sweeper(ReplicatedShard shard, InstantSource clock, Scheduler thread) {
     this.shard = shard;
@@ -84,7 +77,7 @@ final class Sweeper {
 
   void start() {
     collectedNanos = thread.nanoTime();
-    later(PERIOD);
+    later(thread.tasks().register("retention", shard.number()), PERIOD);
   }
 
   void onChanged(Changes changes) {
@@ -105,31 +98,24 @@ final class Sweeper {
     }
   }
 
-  private void later(Duration delay) {
+  private void later(BackgroundTask task, Duration delay) {
     thread.schedule(
         delay,
         () -> {
-          try {
-            step();
-          } catch (StoreException e) {
-            retry(e); // the replica has stopped, and has reported why
-          } catch (RuntimeException e) {
-            retry(e);
-            throw e;
-          }
+          var unused =
+              task.track(this::step)
+                  .whenComplete(
+                      (pause, failure) -> {
+                        if (failure != null) {
+                          mustWalk = true;
+                        }
+                        later(task, failure == null ? pause : PERIOD);
+                      });
         });
   }
 
-  private void retry(Throwable failure) {
-    log.atLevel(++failures == FAILURES_TO_WARN ? Level.WARN : Level.DEBUG)
-        .setCause(failure)
-        .addKeyValue("shard", shard.number())
-        .log("cannot apply the retention policies; retrying");
-    mustWalk = true;
-    later(PERIOD);
-  }
-
-  private void step() {
+  /** Proposes one page of subjects, and returns the pause before the next step. */
+  private CompletableFuture<Duration> step() {
     Retention retention = shard.leads() ? reader.retention() : Retention.NONE;
     isCollecting = retention.policies().stream().anyMatch(RetentionPolicy::removeSettled);
     if (retention.policies().isEmpty()) {
@@ -137,9 +123,7 @@ final class Sweeper {
       walk = null;
       settled.clear();
       due.clear();
-      failures = 0;
-      later(PERIOD);
-      return;
+      return CompletableFuture.completedFuture(PERIOD);
     }
     long beginNanos = thread.nanoTime();
     collect(retention, beginNanos);
@@ -164,22 +148,9 @@ final class Sweeper {
         !due.isEmpty()
             ? Duration.ZERO
             : walk == null ? PERIOD : Duration.ofNanos(PAUSE_FACTOR * (walkedNanos - beginNanos));
-    if (subjects.isEmpty()) {
-      later(pause);
-      return;
-    }
-    var unused =
-        shard
-            .propose(new ApplyRetention(subjects))
-            .whenComplete(
-                (outcome, failure) -> {
-                  if (failure == null) {
-                    failures = 0;
-                    later(pause);
-                  } else {
-                    retry(failure);
-                  }
-                });
+    return subjects.isEmpty()
+        ? CompletableFuture.completedFuture(pause)
+        : shard.propose(new ApplyRetention(subjects)).thenApply(outcome -> pause);
   }
 
   private void collect(Retention retention, long nowNanos) {

@@ -60,8 +60,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   public void start() {
     // The client expects a frame in every interval; a fifth of it is reserved for the way there.
     Duration period = progressInterval.multipliedBy(4).dividedBy(5);
-    reads.threads.every(period, period, this::checkSubscriptions);
-    reads.threads.every(SOURCE_PERIOD, SOURCE_PERIOD, this::checkSources);
+    reads.threads.repeat("subscription-progress", period, period, this::checkSubscriptions);
+    reads.threads.repeat("subscription-sources", SOURCE_PERIOD, SOURCE_PERIOD, this::checkSources);
   }
 
   @Override

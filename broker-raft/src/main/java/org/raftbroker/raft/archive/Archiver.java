@@ -1,5 +1,6 @@
 package org.raftbroker.raft.archive;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -12,28 +13,28 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.archive.Proposals.NotProposedException;
-import org.raftbroker.raft.archive.ShardArchiver.Result;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.StoreException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.BackgroundTasks;
 
 /**
  * Moves the backlog of all shards that this node leads to the archive, each shard on a thread of
- * its own. While the archive or the catalog fails, it retries at growing intervals, and logs only
- * the beginning and the end of the failure.
+ * its own. While the archive or the catalog fails, it retries at growing intervals.
  *
  * <p>Only the thread that owns the node may call {@link #start} and {@link #close}.
  */
 public final class Archiver implements AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(Archiver.class);
 
   /** How long it takes to notice new work, or new leadership. */
   private static final long POLL_MILLIS = 200;
 
   private static final long MAX_RETRY_MILLIS = 10_000;
+
+  /** Long, because the first step after a recovery reads the whole catalog. */
+  private static final Duration STEP_TIMEOUT = Duration.ofMinutes(30);
 
   private final ReplicatedShards shards;
   private final Function<ReplicatedShard, ShardThread> newThread;
@@ -51,7 +52,8 @@ public final class Archiver implements AutoCloseable {
       ArchiveConfig config,
       boolean recover,
       LongSupplier clockMillis,
-      ArchiveObserver observer) {
+      ArchiveObserver observer,
+      BackgroundTasks tasks) {
     this.intervalMillis = config.interval().toMillis();
     this.shards = shards;
     long maxUnsettledBytes = Runtime.getRuntime().maxMemory() / 8;
@@ -68,7 +70,8 @@ public final class Archiver implements AutoCloseable {
                     recover,
                     clockMillis,
                     observer),
-                observer);
+                observer,
+                tasks.register("archive", shard.number()).withTimeout(STEP_TIMEOUT));
   }
 
   public void start() {
@@ -111,68 +114,55 @@ public final class Archiver implements AutoCloseable {
     private final int shard;
     private final ShardArchiver archiver;
     private final ArchiveObserver observer;
+    private final BackgroundTask task;
     private long retryMillis = POLL_MILLIS;
+    private long waitMillis;
     private volatile @Nullable String problem;
 
-    ShardThread(int shard, ShardArchiver archiver, ArchiveObserver observer) {
+    ShardThread(int shard, ShardArchiver archiver, ArchiveObserver observer, BackgroundTask task) {
       super("archiver-" + shard);
       this.shard = shard;
       this.archiver = archiver;
       this.observer = observer;
+      this.task = task;
       setDaemon(true);
     }
 
     @Override
     public void run() {
       try {
-        long waitMillis = 0;
+
         while (!closing.await(waitMillis, TimeUnit.MILLISECONDS)) {
-          waitMillis = stepOrFail();
+          task.run(this::step);
         }
       } catch (InterruptedException e) {
         return; // closing
       }
     }
 
-    /** Takes a step, and returns how long to wait until the next one, in milliseconds. */
-    private long stepOrFail() throws InterruptedException {
+    /** Takes a step, and sets the time until the next one. */
+    private void step() throws InterruptedException {
+      waitMillis = POLL_MILLIS;
       try {
-        Result result = archiver.step();
-        problemIsOver(result);
-        return switch (result) {
-          case MORE -> 0;
-          case CAUGHT_UP -> intervalMillis;
-          case IDLE, NOT_LEADING -> Math.min(POLL_MILLIS, intervalMillis);
-        };
-      } catch (ArchiveException e) {
-        failed(String.valueOf(e.getMessage()), null);
+        waitMillis =
+            switch (archiver.step()) {
+              case MORE -> 0;
+              case CAUGHT_UP -> intervalMillis;
+              case IDLE, NOT_LEADING -> Math.min(POLL_MILLIS, intervalMillis);
+            };
+        retryMillis = POLL_MILLIS;
+        problem = null; // solved, or now the problem of another leader
       } catch (NotProposedException | StoreException | BrokerException e) {
-        // Leadership is moving, or the replica is out of service, which is reported elsewhere.
-        return POLL_MILLIS;
+        throw e; // no backoff: leadership is moving, or the replica is out of service
       } catch (RuntimeException e) {
-        failed("internal error; the log of this node has the cause", e);
-      }
-      retryMillis = Math.min(MAX_RETRY_MILLIS, 2 * retryMillis);
-      return retryMillis;
-    }
-
-    private void problemIsOver(Result result) {
-      retryMillis = POLL_MILLIS;
-      boolean solved = problem != null && result != Result.NOT_LEADING;
-      problem = null; // solved, or now the problem of another leader
-      if (solved) {
-        log.atInfo().addKeyValue("shard", shard).log("archiving resumed");
-      }
-    }
-
-    private void failed(String why, @Nullable RuntimeException defect) {
-      observer.onArchiveFailure(shard);
-      if (!why.equals(problem)) {
-        problem = why;
-        (defect == null ? log.atWarn() : log.atError().setCause(defect))
-            .addKeyValue("shard", shard)
-            .addKeyValue("why", why)
-            .log("archiving has stopped; messages stay in the stores until it resumes");
+        observer.onArchiveFailure(shard);
+        problem =
+            e instanceof ArchiveException
+                ? e.getMessage()
+                : "internal error; the log of this node has the cause";
+        retryMillis = Math.min(MAX_RETRY_MILLIS, 2 * retryMillis);
+        waitMillis = retryMillis;
+        throw e;
       }
     }
   }

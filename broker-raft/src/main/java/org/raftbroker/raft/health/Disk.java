@@ -7,11 +7,12 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.Arrays;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -39,11 +40,10 @@ public final class Disk implements AutoCloseable {
   private final FileStore store;
   private final DiskBudget budget;
   private final Ballast ballast;
-  private final ScheduledExecutorService threads;
+  private volatile @Nullable Scheduler threads;
 
   // Only touched by the probe.
   private final long[] probeMillis = new long[PROBES];
-  private boolean isFailing;
 
   private volatile long freeBytes;
   private volatile boolean isLow;
@@ -52,53 +52,52 @@ public final class Disk implements AutoCloseable {
   private volatile long probeSteps; // odd during a probe
 
   /** Measures the disk of an existing directory. If it is full, deletes the ballast at once. */
-  public Disk(Path directory, DiskConfig config, ThreadFactory threads) throws IOException {
+  public Disk(Path directory, DiskConfig config) throws IOException {
     this.probeFile = directory.resolve("probe");
     this.store = Files.getFileStore(directory);
     this.budget = DiskBudget.of(store.getTotalSpace(), config);
     this.ballast = new Ballast(directory.resolve("ballast"), budget);
-    this.threads = Executors.newScheduledThreadPool(2, threads);
-    measure(Ballast.PATIENCE_MILLIS);
-  }
 
-  public void start() {
-    measureLater();
-    var unused =
-        threads.scheduleWithFixedDelay(this::probe, 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
-  }
-
-  private void measureLater() {
-    long untilLow = (freeBytes - budget.reserveBytes()) / MAX_BYTES_PER_MILLI;
-    long millis = Math.max(MIN_PERIOD_MILLIS, Math.min(untilLow, PERIOD_MILLIS));
-    var unused =
-        threads.schedule(
-            () -> {
-              measure(millis);
-              measureLater();
-            },
-            millis,
-            TimeUnit.MILLISECONDS);
-  }
-
-  private void measure(long millisSinceLast) {
     try {
-      freeBytes = store.getUsableSpace();
-      long reserveBytes = budget.reserveBytes();
-      boolean low = freeBytes < (isLow ? DiskBudget.resumeBytes(reserveBytes) : reserveBytes);
-      if (low != isLow) {
-        isLow = low;
-        log.atLevel(low ? Level.WARN : Level.INFO)
-            .addKeyValue("freeBytes", freeBytes)
-            .addKeyValue("reserveBytes", budget.reserveBytes())
-            .log(low ? "the disk has reached its reserve" : "the disk has room again");
-      }
-      ballast.adjust(freeBytes, millisSinceLast);
+      measure(Ballast.PATIENCE_MILLIS);
     } catch (IOException e) {
-      log.atDebug().setCause(e).log("cannot measure the disk; the probe reports a failing one");
+      log.atWarn().setCause(e).log("cannot measure the disk or adjust the ballast; retrying");
     }
   }
 
-  private void probe() {
+  public void start(Scheduler scheduler) {
+    Scheduler forked = scheduler.fork("disk", 2);
+    threads = forked;
+    measureLater(forked, forked.tasks().register("disk-space"));
+    forked.repeat("disk-probe", Duration.ZERO, Duration.ofMillis(PERIOD_MILLIS), this::probe);
+  }
+
+  private void measureLater(Scheduler scheduler, BackgroundTask task) {
+    long untilLow = (freeBytes - budget.reserveBytes()) / MAX_BYTES_PER_MILLI;
+    long millis = Math.max(MIN_PERIOD_MILLIS, Math.min(untilLow, PERIOD_MILLIS));
+    scheduler.schedule(
+        Duration.ofMillis(millis),
+        () -> {
+          task.run(() -> measure(millis));
+          measureLater(scheduler, task);
+        });
+  }
+
+  private void measure(long millisSinceLast) throws IOException {
+    freeBytes = store.getUsableSpace();
+    long reserveBytes = budget.reserveBytes();
+    boolean low = freeBytes < (isLow ? DiskBudget.resumeBytes(reserveBytes) : reserveBytes);
+    if (low != isLow) {
+      isLow = low;
+      log.atLevel(low ? Level.WARN : Level.INFO)
+          .addKeyValue("freeBytes", freeBytes)
+          .addKeyValue("reserveBytes", budget.reserveBytes())
+          .log(low ? "the disk has reached its reserve" : "the disk has room again");
+    }
+    ballast.adjust(freeBytes, millisSinceLast);
+  }
+
+  private void probe() throws IOException {
     long step = probeSteps;
     probeSteps = step + 1;
     long beganNanos = System.nanoTime();
@@ -106,20 +105,14 @@ public final class Disk implements AutoCloseable {
         FileChannel.open(probeFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
       file.write(ByteBuffer.allocate(Long.BYTES).putLong(0, step));
       file.force(false);
-      isFailing = false;
-    } catch (IOException e) {
-      // Replicas stop by themselves when they cannot write.
-      log.atLevel(isFailing || threads.isShutdown() ? Level.DEBUG : Level.WARN)
-          .addKeyValue("problem", e)
-          .log("cannot write to the disk");
-      isFailing = true;
+    } finally {
+      probeMillis[(int) (step / 2 % PROBES)] =
+          TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNanos);
+      long[] sorted = Arrays.stream(probeMillis).sorted().toArray();
+      fastestMillis = sorted[0];
+      typicalMillis = sorted[PROBES / 2];
+      probeSteps = step + 2;
     }
-    probeMillis[(int) (step / 2 % PROBES)] =
-        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNanos);
-    long[] sorted = Arrays.stream(probeMillis).sorted().toArray();
-    fastestMillis = sorted[0];
-    typicalMillis = sorted[PROBES / 2];
-    probeSteps = step + 2;
   }
 
   public DiskBudget budget() {
@@ -154,6 +147,9 @@ public final class Disk implements AutoCloseable {
 
   @Override
   public void close() {
-    threads.shutdownNow();
+    Scheduler started = threads;
+    if (started != null) {
+      started.close();
+    }
   }
 }

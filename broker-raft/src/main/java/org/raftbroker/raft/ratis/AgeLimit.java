@@ -8,6 +8,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.PurgeSubject;
@@ -36,6 +37,9 @@ final class AgeLimit {
   private final Deque<Search> searches = new ArrayDeque<>();
   private long lastNumber;
 
+  // Rethrown while the next searches run, because starting a search is not yet a success.
+  private @Nullable ExecutionException searchFailure;
+
   /**
    * @param maxAgeSeconds the age that was searched for; if the setting has changed since, the
    *     result is ignored
@@ -55,6 +59,10 @@ final class AgeLimit {
     if (searches.isEmpty()) {
       searchNext();
     }
+    if (searchFailure != null && !searches.isEmpty()) {
+      throw searchFailure;
+    }
+    searchFailure = null;
   }
 
   private void searchNext() {
@@ -92,7 +100,14 @@ final class AgeLimit {
       throws InterruptedException, ExecutionException, TimeoutException {
     ShardReader reader = shard.reader();
     Subject subject = search.aging().subject();
-    long firstId = search.firstId().get();
+    long firstId;
+    try {
+      firstId = search.firstId().get();
+      searchFailure = null;
+    } catch (ExecutionException e) {
+      searchFailure = e;
+      return;
+    }
     long keptFrom = reader.firstId(subject);
     boolean isOver = search.aging().upToId() < keptFrom;
     boolean isWanted = reader.limits(subject).maxAgeSeconds() == search.maxAgeSeconds();

@@ -84,7 +84,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
 
   void start() throws IOException {
     SnapshotDirectory.deleteTree(data.checkpoints());
-    fileThread.every(CHECK_PERIOD, CHECK_PERIOD, this::deleteUnwanted);
+    fileThread.repeat("checkpoint-cleanup", CHECK_PERIOD, CHECK_PERIOD, this::deleteUnwanted);
   }
 
   @Override
@@ -223,18 +223,14 @@ final class BackupReader implements BackupSource, AutoCloseable {
     return leases.remove(id) != null;
   }
 
-  private void deleteUnwanted() {
+  private void deleteUnwanted() throws IOException {
     for (Map.Entry<String, Lease> each : Map.copyOf(leases).entrySet()) {
       boolean isUnread = System.nanoTime() - each.getValue().readNanos > UNREAD_LIMIT.toNanos();
-      try {
-        if ((isUnread || data.disk.isLow()) && remove(each.getKey())) {
-          log.atWarn()
-              .addKeyValue("shard", each.getValue().replica.number)
-              .addKeyValue("why", isUnread ? "it is not read any more" : "the disk is nearly full")
-              .log("deleted the checkpoint of an unfinished backup");
-        }
-      } catch (IOException e) {
-        log.atWarn().setCause(e).log("cannot delete a checkpoint; retrying");
+      if ((isUnread || data.disk.isLow()) && remove(each.getKey())) {
+        log.atWarn()
+            .addKeyValue("shard", each.getValue().replica.number)
+            .addKeyValue("why", isUnread ? "it is not read any more" : "the disk is nearly full")
+            .log("deleted the checkpoint of an unfinished backup");
       }
     }
   }

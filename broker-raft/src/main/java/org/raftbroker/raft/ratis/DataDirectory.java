@@ -87,7 +87,7 @@ public final class DataDirectory implements AutoCloseable {
           lockFile,
           wanted.getProperty(DISK),
           BootstrapRecord.read(root.resolve("bootstrap")),
-          new Disk(root, disk, RatisNode.daemon("disk")));
+          new Disk(root, disk));
     } catch (IOException | RuntimeException e) {
       lockFile.close();
       throw e;

@@ -11,6 +11,7 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.health.ShardHealth;
 import org.raftbroker.raft.health.ShardHealth.Cause;
 import org.raftbroker.raft.health.ShardHealth.HandOver;
+import org.raftbroker.time.ProgressDeadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -54,7 +55,10 @@ final class Leadership {
   private final BooleanSupplier isPreferred;
   private final Executor handOvers;
 
+  private volatile String lastError = "no successor responds at its gRPC port";
+
   // Only touched by check.
+  private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private long wellMillis;
   private long restMillis = FOLLOW_MILLIS;
   private boolean gaveWay;
@@ -78,7 +82,7 @@ final class Leadership {
   }
 
   /** Checks the replica, and acts on what it finds. Call it once in each period. */
-  void check() {
+  void check() throws TimeoutException {
     ShardHealth health = replica.health.check();
     if (replica.group.isLeader()) {
       lead(health);
@@ -86,6 +90,11 @@ final class Leadership {
       follow(health);
     }
     shard.probeLeader();
+    if (replica.group.isLeader() && health.handOver().isPresent()) {
+      deadline.check(0, "the leadership transfer does not succeed: " + lastError);
+    } else {
+      deadline.reset();
+    }
   }
 
   private void follow(ShardHealth health) {
@@ -173,6 +182,7 @@ final class Leadership {
   }
 
   private long failed(HandOver wanted, Throwable failure) {
+    lastError = failure.toString();
     log.atLevel(wanted.cause() == Cause.NOT_PREFERRED ? Level.DEBUG : Level.INFO)
         .addKeyValue("shard", replica.number)
         .addKeyValue("cause", wanted.cause())

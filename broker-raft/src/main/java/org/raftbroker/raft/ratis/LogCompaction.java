@@ -8,9 +8,6 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
  * Bounds the disk space of a replica. It takes a snapshot when the log has grown, and drops the log
@@ -20,7 +17,6 @@ import org.slf4j.event.Level;
  * <p>One thread calls {@link #limitLog}, another one {@link #compactStore}. Both block.
  */
 final class LogCompaction {
-  private static final Logger log = LoggerFactory.getLogger(LogCompaction.class);
 
   /** Less disk space is not worth a snapshot, and a shorter log is not worth dropping. */
   private static final long MIN_BYTES = 4L << 20;
@@ -39,7 +35,7 @@ final class LogCompaction {
   // Only touched by limitLog.
   private @Nullable ShardStateMachine snapshotted;
   private long droppableIndex = RaftLog.INVALID_LOG_INDEX;
-  private boolean isFailing;
+
   private long checkedNanos = System.nanoTime();
 
   private volatile boolean holdsGarbage;
@@ -82,13 +78,17 @@ final class LogCompaction {
     if (machine == null || division == null || machine != division.getStateMachine()) {
       return;
     }
-    if (replica.isIntact()
-        && isSnapshotDue(machine, config)
-        && !isWaitingForFollower(machine, config)) {
-      snapshot(machine, config);
-    }
-    if (machine == snapshotted) {
-      dropSome(machine, division.getRaftLog());
+    try {
+      if (replica.isIntact()
+          && isSnapshotDue(machine, config)
+          && !isWaitingForFollower(machine, config)) {
+        snapshot(machine, config);
+      }
+    } finally {
+      // Also after a failed snapshot, which may need the disk space.
+      if (machine == snapshotted) {
+        dropSome(machine, division.getRaftLog());
+      }
     }
   }
 
@@ -128,18 +128,10 @@ final class LogCompaction {
     boolean heldGarbage = holdsGarbage;
     try {
       machine.snapshot();
-    } catch (IOException | StoreException e) {
-      log.atLevel(isFailing ? Level.DEBUG : Level.WARN)
-          .setCause(e)
-          .addKeyValue("shard", replica.number)
-          .log("snapshot failed; the log grows until one succeeds");
-      isFailing = true;
-      if (e instanceof StoreException failure) {
-        stopIfBroken(replica.reader.store(), failure);
-      }
-      return;
+    } catch (StoreException e) {
+      stopIfBroken(replica.reader.store(), e);
+      throw e;
     }
-    isFailing = false;
     if (heldGarbage) {
       holdsGarbage = false;
     }

@@ -172,7 +172,13 @@ public final class RatisNode implements AutoCloseable {
     this.stores = stores;
     this.backups = new BackupReader(data, replicas, shards, clockMillis, scheduler);
     this.scrub =
-        new Scrub(settings.selfId, replicas, shards.map(shard -> shard), directory, otherNodes);
+        new Scrub(
+            settings.selfId,
+            replicas,
+            shards.map(shard -> shard),
+            directory,
+            otherNodes,
+            scheduler);
   }
 
   /**
@@ -268,7 +274,7 @@ public final class RatisNode implements AutoCloseable {
     this.listener = listener;
     List<RatisReplica> onDisk = List.copyOf(replicas);
     shards.watch(shard -> replicas.get(shard.number()).listen(listener));
-    data.disk.start();
+    data.disk.start(timer);
     // Before the server listens: Ratis fails a replica that receives entries while it starts.
     onDisk.forEach(replica -> replica.start(listener));
     if (!isUndecided()) {
@@ -277,7 +283,7 @@ public final class RatisNode implements AutoCloseable {
     backups.start();
     server.start();
     maintenance.start();
-    scrub.start();
+    shards.watch(shard -> scrub.start(shard.number()));
   }
 
   /**

@@ -1,5 +1,6 @@
 package org.raftbroker.raft.ratis;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.apache.ratis.io.CorruptedFileException;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.DivisionInfo;
@@ -235,6 +237,19 @@ final class RatisReplica implements ReplicatedShard.Replica {
     Durable.sync(logDirectory().resolve("current"));
     Durable.sync(logDirectory());
     Durable.sync(data.raft());
+  }
+
+  /** Returns the size of the log and the snapshots, including one that is being received. */
+  long receivedBytes() {
+    return sizeOf(logDirectory().toFile());
+  }
+
+  /** Unlike {@link Files#walk}, tolerates files that Ratis moves or deletes meanwhile. */
+  private static long sizeOf(File file) {
+    File[] children = file.listFiles();
+    return children == null
+        ? file.length()
+        : Stream.of(children).mapToLong(RatisReplica::sizeOf).sum();
   }
 
   private Path logDirectory() {

@@ -2,26 +2,28 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Layout;
 import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.ProgressDeadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves this node's replicas to where the cluster map wants them, in small steps. A replica that is
- * wanted here arrives. A leader removes the votes of unwanted replicas once all wanted ones have
- * arrived. An unwanted replica without a vote is deleted. Nothing is remembered between steps: each
- * follows from the map and from what the groups report, so interruptions do no harm.
+ * Moves this node's replica of one shard to where the cluster map wants it, in small steps. A
+ * replica that is wanted here arrives. A leader removes the votes of unwanted replicas once all
+ * wanted ones have arrived. An unwanted replica without a vote is deleted. Nothing is remembered
+ * between steps: each follows from the map and from what the groups report, so interruptions do no
+ * harm.
  *
  * <p>One thread calls {@link #reconcile}, which does not block. Steps run on threads of their own,
- * one at a time for each shard.
+ * one at a time. A move that makes no progress fails the background task.
  */
 final class ReplicaMoves {
   private static final Logger log = LoggerFactory.getLogger(ReplicaMoves.class);
@@ -40,20 +42,29 @@ final class ReplicaMoves {
   private final Layout first;
   private final Supplier<@Nullable ClusterMap> wanted;
   private final ExecutorService steps;
-  private final Set<Integer> underWay = ConcurrentHashMap.newKeySet();
+  private final RatisReplica replica;
+  private final int shard;
+  private final BackgroundTask task;
+  private final AtomicBoolean isRunning = new AtomicBoolean();
 
-  // Each element is only touched by the step of its shard.
-  private final int[] stepsOutOfService = new int[Layout.MAX_SHARDS];
+  // Only touched by the running step.
+  private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
+  private int stepsOutOfService;
 
   /**
    * @param wanted returns null while unknown: then only damaged replicas are rebuilt
    */
   ReplicaMoves(
       RaftPeerId self,
+      RatisReplica replica,
       List<RatisReplica> replicas,
       Layout first,
       Supplier<@Nullable ClusterMap> wanted,
-      ExecutorService steps) {
+      ExecutorService steps,
+      BackgroundTask task) {
+    this.replica = replica;
+    this.shard = replica.number;
+    this.task = task;
     this.self = self;
     this.replicas = replicas;
     this.wanted = wanted;
@@ -61,36 +72,60 @@ final class ReplicaMoves {
     this.first = first;
   }
 
-  /** Takes the next step for a shard, unless one is in progress. */
-  void reconcile(int shard) {
-    if (!underWay.add(shard)) {
-      return;
-    }
-    try {
+  /** Takes the next step, unless one is in progress. */
+  void reconcile() {
+    if (isRunning.compareAndSet(false, true)) {
       steps.execute(
           () -> {
-            try {
-              step(shard);
-            } catch (IOException | RuntimeException e) {
-              log.atDebug().setCause(e).addKeyValue("shard", shard).log("step failed; retrying");
-            } finally {
-              underWay.remove(shard);
-            }
+            task.run(this::stepWithDeadline);
+            isRunning.set(false);
           });
-    } catch (RejectedExecutionException e) {
-      underWay.remove(shard); // the node is stopping
     }
   }
 
-  private void step(int shard) throws IOException {
-    RatisReplica replica = replicas.get(shard);
+  private void stepWithDeadline() throws IOException, TimeoutException {
+    String lastError = "";
+    try {
+      step();
+    } catch (IOException e) {
+      if (!replica.isArriving()) {
+        throw e;
+      }
+      // The request to become a voter times out repeatedly while a large replica is copied.
+      lastError = " (" + e.getMessage() + ")";
+    }
+    if (replica.isArriving()) {
+      deadline.check(
+          replica.receivedBytes() + replica.appliedIndex(),
+          "the new replica is not catching up"
+              + lastError
+              + "; check this node's disk space and its connection to the leader");
+    } else if (leadsWithSurplusVoters()) {
+      deadline.check(
+          0, "the old replica cannot be removed while another replica lags or is unreachable");
+    } else {
+      deadline.reset();
+    }
+  }
+
+  private boolean leadsWithSurplusVoters() {
+    ClusterMap map = wanted.get();
+    if (map == null || !replica.log.leads()) {
+      return false;
+    }
+    List<String> voters = replica.group.voters();
+    List<String> placement = map.placement(shard);
+    return !placement.isEmpty() && voters.containsAll(placement) && !placement.containsAll(voters);
+  }
+
+  private void step() throws IOException {
     ClusterMap map = wanted.get();
     boolean wantedHere = map == null || map.isPlacedOn(shard, self.toString());
     if (replica.isQuarantined()) {
       new ReplicaRecovery(replica, self).goOn(map == null ? List.of() : map.placement(shard));
     } else if (replica.isOutOfService()) {
-      recover(shard, replica);
-    } else if (map == null || isAboutToBeSplitOff(shard) || replica.isBootstrapping()) {
+      recover();
+    } else if (map == null || isAboutToBeSplitOff() || replica.isBootstrapping()) {
       // A replica that is being bootstrapped will start soon. Treating it as a new, empty one would
       // prevent that; if two of three nodes did so, no replica with a vote would be left for them
       // to join.
@@ -103,25 +138,25 @@ final class ReplicaMoves {
       new ReplicaRecovery(replica, self).goOn(map.placement(shard));
     } else if (replica.log.leads()) {
       if (wantedHere) {
-        removeUnwanted(shard, replica, map);
+        removeUnwanted(map);
       } else {
-        handOver(replica, map.placement(shard));
+        handOver(map.placement(shard));
       }
     } else if (replica.isHere()
         && (!wantedHere || replica.log.leaderlessMillis() > LONELY_MILLIS)) {
-      deleteIfItLostItsVote(replica);
+      deleteIfItLostItsVote();
     }
   }
 
   /** Returns whether this node's replica of the parent is behind, and will make this one. */
-  private boolean isAboutToBeSplitOff(int shard) {
+  private boolean isAboutToBeSplitOff() {
     return shard >= first.count()
         && replicas.get(first.parentOf(shard).number()).isBefore(first.parentOf(shard));
   }
 
   /** Starts the replica again from time to time: its failure, such as a full disk, may be over. */
-  private void recover(int shard, RatisReplica replica) throws IOException {
-    if (++stepsOutOfService[shard] % RECOVERY_STEPS == 0 && !deleteIfItLostItsVote(replica)) {
+  private void recover() throws IOException {
+    if (++stepsOutOfService % RECOVERY_STEPS == 0 && !deleteIfItLostItsVote()) {
       replica.restart();
     }
   }
@@ -131,7 +166,7 @@ final class ReplicaMoves {
    * by itself, because no leader sends it anything. If there should be a replica here, the next
    * step brings a new one. Returns whether it was deleted.
    */
-  private boolean deleteIfItLostItsVote(RatisReplica replica) throws IOException {
+  private boolean deleteIfItLostItsVote() throws IOException {
     Voters.Known known = replica.voters.ask(self);
     boolean lost = known != null && !known.isChanging() && !known.has(self);
     if (lost) {
@@ -141,7 +176,7 @@ final class ReplicaMoves {
   }
 
   /** Removes the votes of unwanted replicas, once all wanted ones have arrived. */
-  private void removeUnwanted(int shard, RatisReplica replica, ClusterMap map) throws IOException {
+  private void removeUnwanted(ClusterMap map) throws IOException {
     List<String> now = replica.group.voters();
     List<String> placement = map.placement(shard);
     if (placement.isEmpty() || placement.containsAll(now) || !now.containsAll(placement)) {
@@ -171,7 +206,7 @@ final class ReplicaMoves {
    * Hands leadership to another wanted replica while the preferred leader does not answer. If it
    * does answer, it asks for leadership itself as soon as it can lead.
    */
-  private static void handOver(RatisReplica replica, List<String> placement) {
+  private void handOver(List<String> placement) {
     if (placement.isEmpty()
         || !replica.group.voters().containsAll(placement)
         || replica.group.isInTouchWith(placement.get(0))) {
@@ -180,18 +215,6 @@ final class ReplicaMoves {
     placement.stream()
         .filter(replica.group::isInTouchWith)
         .findFirst()
-        .ifPresent(
-            other ->
-                replica
-                    .transferLeadership(other)
-                    .exceptionally(
-                        why -> {
-                          log.atDebug()
-                              .setCause(why)
-                              .addKeyValue("shard", replica.number)
-                              .log("leadership not handed over; tried again later");
-                          return "";
-                        })
-                    .join());
+        .ifPresent(other -> replica.transferLeadership(other).join());
   }
 }

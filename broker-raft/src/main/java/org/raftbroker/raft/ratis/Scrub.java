@@ -3,13 +3,12 @@ package org.raftbroker.raft.ratis;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.raftbroker.message.Subject;
@@ -19,6 +18,8 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState.Head;
+import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,10 +31,14 @@ import org.slf4j.LoggerFactory;
 final class Scrub implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Scrub.class);
 
-  private static final long PERIOD_HOURS = 24;
+  private static final Duration PERIOD = Duration.ofDays(1);
+  private static final Duration RETRY = Duration.ofMinutes(5);
+
+  /** Enough to read 8 TB. */
+  private static final Duration TIMEOUT = Duration.ofDays(7);
 
   /** Delay after the start of a node, when its disk is busy. */
-  private static final long FIRST_HOURS = 1;
+  private static final Duration FIRST_DELAY = Duration.ofHours(1);
 
   /** A small part of what any disk can read; 1 TB takes 17 hours. */
   private static final long BYTES_PER_SECOND = 16 << 20;
@@ -46,15 +51,16 @@ final class Scrub implements AutoCloseable {
   private final List<ReplicatedShard> shards;
   private final ReplicaDirectory directory;
   private final Peers peers;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(RatisNode.daemon("scrub"));
+  private final Scheduler thread;
 
   Scrub(
       String selfId,
       List<RatisReplica> replicas,
       List<ReplicatedShard> shards,
       ReplicaDirectory directory,
-      Peers peers) {
+      Peers peers,
+      Scheduler scheduler) {
+    this.thread = scheduler.fork("scrub", 1);
     this.selfId = selfId;
     this.replicas = replicas;
     this.shards = shards;
@@ -62,27 +68,18 @@ final class Scrub implements AutoCloseable {
     this.peers = peers;
   }
 
-  void start() {
-    var unused =
-        thread.scheduleWithFixedDelay(this::round, FIRST_HOURS, PERIOD_HOURS, TimeUnit.HOURS);
+  void start(int shard) {
+    later(thread.tasks().register("scrub", shard).withTimeout(TIMEOUT), shard, FIRST_DELAY);
   }
 
-  /** Reads and compares everything once; ends early when interrupted. */
-  void round() {
-    for (RatisReplica replica : replicas) {
-      try {
-        readTables(replica);
-        compareSubjects(replica, shards.get(replica.number));
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
-      } catch (IOException | RuntimeException e) {
-        log.atWarn()
-            .setCause(e)
-            .addKeyValue("shard", replica.number)
-            .log("scrub stopped before the end of the store; the next one is tomorrow");
-      }
-    }
+  private void later(BackgroundTask task, int shard, Duration delay) {
+    thread.schedule(delay, () -> later(task, shard, task.run(() -> check(shard)) ? PERIOD : RETRY));
+  }
+
+  /** Reads and compares one shard. */
+  void check(int shard) throws IOException, InterruptedException {
+    readTables(replicas.get(shard));
+    compareSubjects(replicas.get(shard), shards.get(shard));
   }
 
   private static void readTables(RatisReplica replica) throws IOException, InterruptedException {
@@ -167,6 +164,6 @@ final class Scrub implements AutoCloseable {
 
   @Override
   public void close() {
-    thread.shutdownNow();
+    thread.close();
   }
 }

@@ -1,12 +1,12 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -19,6 +19,8 @@ import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Splitter;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,6 +33,12 @@ final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
 
   private static final long PERIOD_MILLIS = 1_000;
+
+  /** Timeout of the tasks that wait only for the log, for all shards in turn. */
+  private static final Duration STEP_TIMEOUT = Duration.ofMinutes(2);
+
+  /** Timeout of the tasks that write or copy large files. */
+  private static final Duration FILE_TIMEOUT = Duration.ofMinutes(30);
 
   /** Shorter, because a snapshot keeps the files that a compaction has replaced. */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
@@ -45,9 +53,11 @@ final class ShardMaintenance implements AutoCloseable {
   private final Disk disk;
   private final Supplier<@Nullable ClusterMap> wanted;
   private final List<Parts> byShard;
+  private final ReplicatedShards shards;
+  private final List<Scheduler> timers = new ArrayList<>();
   private final List<ExecutorService> threads = new ArrayList<>();
   private final ExecutorService steps;
-  private final ReplicaMoves moves;
+
   private volatile boolean asksForLeadership = true;
 
   private record Parts(
@@ -56,7 +66,8 @@ final class ShardMaintenance implements AutoCloseable {
       Leadership leadership,
       AgeLimit ageLimit,
       SplitUpkeep splits,
-      LogCompaction compaction) {}
+      LogCompaction compaction,
+      ReplicaMoves moves) {}
 
   private interface Work {
     void run(Parts parts)
@@ -65,7 +76,7 @@ final class ShardMaintenance implements AutoCloseable {
 
   private interface Step {
     boolean isBehindAfter(Parts parts)
-        throws InterruptedException, ExecutionException, TimeoutException;
+        throws IOException, InterruptedException, ExecutionException, TimeoutException;
   }
 
   ShardMaintenance(
@@ -81,13 +92,7 @@ final class ShardMaintenance implements AutoCloseable {
     this.wanted = wanted;
     this.steps =
         Executors.newFixedThreadPool(MAX_STEPS_AT_A_TIME, RatisNode.daemon("replica-moves"));
-    this.moves =
-        new ReplicaMoves(
-            RaftPeerId.valueOf(shared.selfId()),
-            replicas,
-            Layout.of(shards.layout().first()),
-            wanted,
-            steps);
+    this.shards = shards;
     ExecutorService handOvers = Executors.newCachedThreadPool(RatisNode.daemon("hand-over"));
     threads.add(handOvers);
     threads.add(steps);
@@ -102,66 +107,72 @@ final class ShardMaintenance implements AutoCloseable {
                       replica, shard, shared.peers(), () -> isPreferred(replica), handOvers),
                   new AgeLimit(shard, shared.clockMillis()),
                   new SplitUpkeep(replica, new Splitter(shard, shards)),
-                  new LogCompaction(replica, disk));
+                  new LogCompaction(replica, disk),
+                  new ReplicaMoves(
+                      RaftPeerId.valueOf(shared.selfId()),
+                      replica,
+                      replicas,
+                      Layout.of(shards.layout().first()),
+                      wanted,
+                      steps,
+                      shared
+                          .timer()
+                          .tasks()
+                          .register("replica-moves", shard.number())
+                          .withTimeout(FILE_TIMEOUT)));
             });
   }
 
   void start() {
-    repeat("leadership", Leadership.PERIOD_MILLIS, each(parts -> parts.leadership.check()));
-    repeat("shard-maintenance", PERIOD_MILLIS, each(this::maintain));
-    repeat("removal", PERIOD_MILLIS, () -> inTurns(this::remove));
-    repeat("splits", PERIOD_MILLIS, () -> inTurns(parts -> parts.splits.step(wanted.get())));
-    repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, this::limitLogs);
-    repeat("compactions", PERIOD_MILLIS, each(parts -> parts.compaction.compactStore()));
+    repeat(
+        "leadership",
+        Leadership.PERIOD_MILLIS,
+        STEP_TIMEOUT,
+        once(parts -> parts.leadership.check()));
+    repeat("shard-maintenance", PERIOD_MILLIS, STEP_TIMEOUT, once(ShardMaintenance::maintain));
+    repeat("removal", PERIOD_MILLIS, STEP_TIMEOUT, this::remove);
+    repeat("splits", PERIOD_MILLIS, STEP_TIMEOUT, parts -> parts.splits.step(wanted.get()));
+    repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, FILE_TIMEOUT, once(this::limitLog));
+    repeat(
+        "compactions", PERIOD_MILLIS, FILE_TIMEOUT, once(parts -> parts.compaction.compactStore()));
   }
 
-  private void repeat(String name, long periodMillis, Runnable work) {
-    ScheduledExecutorService thread =
-        Executors.newSingleThreadScheduledExecutor(RatisNode.daemon(name));
-    threads.add(thread);
-    var unused =
-        thread.scheduleWithFixedDelay(work, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+  private void repeat(String name, long periodMillis, Duration timeout, Step step) {
+    Scheduler thread = shared.timer().fork(name, 1);
+    timers.add(thread);
+    List<BackgroundTask> tasks =
+        shards.map(shard -> thread.tasks().register(name, shard.number()).withTimeout(timeout));
+    Duration period = Duration.ofMillis(periodMillis);
+    thread.every(period, period, () -> inTurns(tasks, step));
   }
 
   void stopAskingForLeadership() {
     asksForLeadership = false;
   }
 
-  private Runnable each(Work work) {
-    return () -> byShard.forEach(parts -> run(work, parts));
+  private static Step once(Work work) {
+    return parts -> {
+      work.run(parts);
+      return false;
+    };
   }
 
-  private static void run(Work work, Parts parts) {
-    try {
-      if (!Thread.currentThread().isInterrupted()) {
-        work.run(parts);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } catch (RuntimeException | IOException | ExecutionException | TimeoutException e) {
-      log.atDebug()
-          .setCause(e)
-          .addKeyValue("shard", parts.replica.number)
-          .log("maintenance failed; retrying");
-    }
-  }
-
-  private void maintain(Parts parts)
+  private static void maintain(Parts parts)
       throws InterruptedException, ExecutionException, TimeoutException {
     parts.replica.log.leaderlessMillis(); // measures the time only if called regularly
-    moves.reconcile(parts.replica.number);
+    parts.moves.reconcile();
     if (parts.replica.isIntact() && parts.replica.log.leads()) {
       parts.ageLimit.enforce();
     }
   }
 
   /** Divides disk and memory for logs among the replicas that are here; other shards need none. */
-  private void limitLogs() {
-    int here = (int) Math.max(1, byShard.stream().filter(parts -> parts.replica.isHere()).count());
+  private void limitLog(Parts parts) throws IOException {
+    int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isHere()).count());
     RaftConfig share =
         config.within(
             disk.budget().logBytes(here), RaftSettings.snapshotEveryEntries(config, here));
-    each(parts -> parts.compaction.limitLog(share)).run();
+    parts.compaction.limitLog(share);
   }
 
   private boolean remove(Parts parts)
@@ -170,10 +181,15 @@ final class ShardMaintenance implements AutoCloseable {
   }
 
   /** Lets the shards take steps in turn, until none of them is behind. */
-  private void inTurns(Step step) {
+  private void inTurns(List<BackgroundTask> tasks, Step step) {
     AtomicBoolean isBehind = new AtomicBoolean(true);
     while (isBehind.getAndSet(false)) {
-      each(parts -> isBehind.compareAndSet(false, step.isBehindAfter(parts))).run();
+      for (int shard = 0;
+          shard < tasks.size() && !Thread.currentThread().isInterrupted();
+          shard++) {
+        Parts parts = byShard.get(shard);
+        tasks.get(shard).run(() -> isBehind.compareAndSet(false, step.isBehindAfter(parts)));
+      }
     }
   }
 
@@ -198,6 +214,7 @@ final class ShardMaintenance implements AutoCloseable {
    */
   @Override
   public void close() {
+    timers.forEach(Scheduler::close);
     threads.forEach(ExecutorService::shutdownNow);
     try {
       if (!steps.awaitTermination(MAX_STEP_SECONDS, TimeUnit.SECONDS)) {

@@ -13,6 +13,7 @@ import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.Splitter;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.time.ProgressDeadline;
 
 /**
  * A replica's regular work for splits. Before its turn, it writes its buffers to files, so that
@@ -30,6 +31,7 @@ final class SplitUpkeep {
 
   private final RatisReplica replica;
   private final Splitter splitter;
+  private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private long notReadyNanos = System.nanoTime();
 
   SplitUpkeep(RatisReplica replica, Splitter splitter) {
@@ -53,7 +55,17 @@ final class SplitUpkeep {
               .collect(Collectors.toMap(peer -> peer.getId().toString(), RaftPeer::getAddress));
       splitter.splitIfNext(map.targetShards(), voters).get(ENTRY_SECONDS, TimeUnit.SECONDS);
     }
-    return splitter.pruneSome().get(ENTRY_SECONDS, TimeUnit.SECONDS);
+    boolean hasPruned = splitter.pruneSome().get(ENTRY_SECONDS, TimeUnit.SECONDS);
+    if (hasPruned || !splitter.shard().leads()) {
+      deadline.reset();
+    } else if (replica.reader.split().isPruning()) {
+      deadline.check(0, "the cleanup after the split is waiting for the archive");
+    } else if (isNext) {
+      deadline.check(0, "the split is waiting until all replicas are in place and healthy");
+    } else {
+      deadline.reset();
+    }
+    return hasPruned;
   }
 
   private boolean isSettled(List<String> placement) {

@@ -9,13 +9,15 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,7 +42,7 @@ public final class RpcServer implements AutoCloseable {
   private final Answers answers;
   private final int maxRequestBytes;
   private final ExecutorService threads;
-  private final ScheduledExecutorService keepalive;
+  private final Scheduler keepalive;
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private volatile @Nullable ServerSocket socket;
 
@@ -64,8 +66,7 @@ public final class RpcServer implements AutoCloseable {
     this.answers = answers;
     this.maxRequestBytes = maxRequestBytes;
     this.threads = Executors.newCachedThreadPool(task -> daemon(task, "rpc"));
-    this.keepalive =
-        Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "rpc-keepalive"));
+    this.keepalive = SystemScheduler.create("rpc-keepalive", 1);
   }
 
   static Thread daemon(Runnable task, String name) {
@@ -81,12 +82,8 @@ public final class RpcServer implements AutoCloseable {
     opened.setReuseAddress(true);
     opened.bind(address, BACKLOG);
     threads.execute(() -> acceptAll(opened));
-    var unused =
-        keepalive.scheduleWithFixedDelay(
-            () -> connections.forEach(Connection::keepalive),
-            KEEPALIVE_MILLIS,
-            KEEPALIVE_MILLIS,
-            TimeUnit.MILLISECONDS);
+    Duration period = Duration.ofMillis(KEEPALIVE_MILLIS);
+    keepalive.every(period, period, () -> connections.forEach(Connection::keepalive));
   }
 
   private void acceptAll(AuthenticatedServerSocket socket) {
@@ -189,7 +186,7 @@ public final class RpcServer implements AutoCloseable {
   /** Closes all connections. Answers in progress are lost. */
   @Override
   public void close() throws IOException {
-    keepalive.shutdownNow();
+    keepalive.close();
     ServerSocket opened = socket;
     if (opened != null) {
       opened.close();

@@ -81,6 +81,7 @@ import org.raftbroker.testservers.NeedsCassandra;
 import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
+import org.raftbroker.time.BackgroundTasks;
 
 /** Replicas on three nodes that archive to a real Cassandra and a real PostgreSQL. */
 @NeedsCassandra
@@ -582,7 +583,8 @@ final class ArchivingTest {
               SMALL_STEPS,
               recover,
               System::currentTimeMillis,
-              NOBODY);
+              NOBODY,
+              new BackgroundTasks(System::nanoTime));
       archiver.start();
       archivers.add(archiver);
     }

@@ -102,13 +102,13 @@ class DamageTest {
   void damageThatNobodyReadsIsFoundByTheScrub() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {
       publishUntilSnapshots(cluster);
-      cluster.node("n2").ratis.scrub.round();
+      cluster.node("n2").ratis.scrub.check(0);
       assertThat(cluster.node("n2").shard(0).status().problem()).isNull();
       cluster.stop("n3");
       flipABitInTheMessages(directory.resolve("n3"));
       cluster.start("n3");
 
-      cluster.node("n3").ratis.scrub.round();
+      cluster.node("n3").ratis.scrub.check(0);
 
       assertThat(cluster.node("n3").shard(0).status().role())
           .isEqualTo(ReplicaStatus.Role.QUARANTINED);

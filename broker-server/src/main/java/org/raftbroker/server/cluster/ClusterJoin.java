@@ -24,6 +24,7 @@ import org.raftbroker.server.cluster.Bootstrap.Decision;
 import org.raftbroker.server.cluster.Bootstrap.Join;
 import org.raftbroker.server.cluster.Bootstrap.Wait;
 import org.raftbroker.server.peer.PeerConnections;
+import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,6 +39,9 @@ public final class ClusterJoin {
 
   private static final Duration PERIOD = Duration.ofMillis(250);
   private static final long CHANGE_SECONDS = 15;
+
+  /** One step may restore a whole backup. The node is not ready meanwhile. */
+  private static final Duration RESTORE_TIMEOUT = Duration.ofDays(1);
 
   private final Disk disk;
   private final ClusterMember self;
@@ -89,7 +93,8 @@ public final class ClusterJoin {
   }
 
   public void start(Scheduler upkeep) {
-    upkeep.every(Duration.ZERO, PERIOD, this::step);
+    BackgroundTask task = upkeep.tasks().register("cluster-join").withTimeout(RESTORE_TIMEOUT);
+    upkeep.every(Duration.ZERO, PERIOD, () -> task.run(this::step));
   }
 
   /** Returns what keeps this node out of the cluster, as text for people; null if nothing does. */
@@ -103,7 +108,7 @@ public final class ClusterJoin {
   }
 
   /** Takes the next step now. Any thread; may block. */
-  public synchronized void step() {
+  public synchronized void step() throws IOException, InterruptedException {
     try {
       if (disk.isUndecided()) {
         decide();
@@ -116,17 +121,9 @@ public final class ClusterJoin {
         disk.belongsTo(editor.current().map()); // its level may have risen
         waitsFor = null;
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     } catch (IOException | RuntimeException e) {
-      String why = String.valueOf(e.getMessage());
-      if (!why.equals(waitsFor)) {
-        log.atError()
-            .setCause(e instanceof IOException ? null : e)
-            .addKeyValue("why", why)
-            .log("this node cannot join the cluster; retrying");
-      }
-      waitsFor = why;
+      waitsFor = String.valueOf(e.getMessage());
+      throw e;
     }
   }
 

@@ -3,6 +3,7 @@ package org.raftbroker.server.cluster;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.Status.Code;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -19,14 +20,15 @@ import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.VersionedMap;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Keeps {@link CurrentMap} up to date: from this node's replica of the shard that keeps the map, or
- * from other nodes if this node has no such replica or it is behind. Runs on its own thread.
+ * from other nodes if this node has no such replica or it is behind. Its task may block.
  */
-public final class MapWatcher implements AutoCloseable {
+public final class MapWatcher {
   private static final Logger log = LoggerFactory.getLogger(MapWatcher.class);
 
   private static final long POLL_MILLIS = 200;
@@ -38,11 +40,8 @@ public final class MapWatcher implements AutoCloseable {
   private final Supplier<VersionedMap> own;
   private final Supplier<List<String>> peers;
   private final BiFunction<String, Long, CompletableFuture<MapVersion>> ask;
-  private final Thread thread = new Thread(this::run, "cluster-map");
-  private volatile boolean closed;
 
-  // Only touched on the thread.
-  private String lastProblem = "";
+  // Only touched by the task.
   private final Map<String, String> lastRefusalByPeer = new HashMap<>();
 
   /**
@@ -64,35 +63,15 @@ public final class MapWatcher implements AutoCloseable {
     this.peers = peers;
   }
 
-  public void start() {
-    thread.start();
+  public void start(Scheduler upkeep) {
+    // The local replica does not report a new map, and reading it costs nothing. Other nodes may
+    // reject calls at once, and must not be flooded.
+    upkeep.repeat("cluster-map", Duration.ZERO, Duration.ofMillis(POLL_MILLIS), this::poll);
   }
 
-  private void run() {
-    try {
-      while (!closed) {
-        poll();
-        // The own replica does not report a new map, and reading it costs nothing. Other nodes may
-        // refuse at once, and must not be flooded with calls.
-        Thread.sleep(POLL_MILLIS);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private void poll() throws InterruptedException {
-    try {
-      if (!readHere()) {
-        askAnother();
-      }
-    } catch (RuntimeException e) {
-      // A later map may be readable again. Without this thread, the node would not get it.
-      String why = e.toString();
-      if (!why.equals(lastProblem)) {
-        lastProblem = why;
-        log.atError().setCause(e).log("the cluster map cannot be read; trying again");
-      }
+  private void poll() throws InterruptedException, ExecutionException {
+    if (!readHere()) {
+      askAnother();
     }
   }
 
@@ -110,7 +89,8 @@ public final class MapWatcher implements AutoCloseable {
     return here.version() > 0;
   }
 
-  private void askAnother() throws InterruptedException {
+  private void askAnother() throws InterruptedException, ExecutionException {
+    ExecutionException lastFailure = null;
     for (String peer : inOrder()) {
       try {
         MapVersion answer = awaitUnlessHere(ask.apply(peer, current.get().version()));
@@ -124,12 +104,12 @@ public final class MapWatcher implements AutoCloseable {
           return; // it knows the map, even if it has no newer one
         }
       } catch (ExecutionException e) {
-        log.atDebug().setCause(e).addKeyValue("peer", peer).log("no answer; asking the next");
+        lastFailure = e;
         warnIfRefused(peer, e.getCause());
       }
-      if (closed) {
-        return;
-      }
+    }
+    if (lastFailure != null) {
+      throw lastFailure;
     }
   }
 
@@ -168,11 +148,5 @@ public final class MapWatcher implements AutoCloseable {
     List<String> keepers = current.map().placement(CurrentMap.SHARD);
     others.sort((a, b) -> Boolean.compare(keepers.contains(b), keepers.contains(a)));
     return others;
-  }
-
-  @Override
-  public void close() {
-    closed = true;
-    thread.interrupt();
   }
 }

@@ -64,25 +64,17 @@ public final class PlacementDriver {
   }
 
   public void start(Scheduler upkeep) {
-    upkeep.every(PERIOD, PERIOD, this::reconcile);
+    upkeep.repeat("placement", PERIOD, PERIOD, this::reconcile);
   }
 
   /** Makes the next change now, if one is due. Any thread; may block. */
-  public synchronized void reconcile() {
+  public synchronized void reconcile()
+      throws InterruptedException, ExecutionException, TimeoutException {
     if (!leadsTheMap.getAsBoolean()) {
       settled.clear();
       return;
     }
-    try {
-      drive();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } catch (ExecutionException | TimeoutException e) {
-      log.atDebug().setCause(e).log("the cluster map cannot be changed now; retrying");
-    }
-  }
 
-  private void drive() throws InterruptedException, ExecutionException, TimeoutException {
     CurrentMap.Versioned before = editor.current().get();
     settled
         .entrySet()

@@ -44,7 +44,7 @@ public final class UpgradeDriver {
   // Each leader raises the level once, because a database may have been restored to a lower one.
   private int raisedTo = FeatureLevel.FIRST;
   private long failedNanos;
-  private volatile @Nullable String problem;
+  private volatile @Nullable ExecutionException failure;
 
   /**
    * Creates the driver; {@link #start} begins.
@@ -67,25 +67,28 @@ public final class UpgradeDriver {
   }
 
   public void start(Scheduler upkeep) {
-    upkeep.every(PERIOD, PERIOD, this::step);
+    upkeep.repeat("upgrade", PERIOD, PERIOD, this::step);
   }
 
   /** Returns why the target level cannot be reached now, for people; null if nothing failed. */
   public @Nullable String problem() {
-    return problem;
+    ExecutionException last = failure;
+    return last == null ? null : last.getMessage();
   }
 
   /** Takes the next step now, if one is due. Any thread; may block. */
-  public synchronized void step() {
+  public synchronized void step()
+      throws InterruptedException, ExecutionException, TimeoutException {
     ClusterMap map = editor.current().map();
     Levels levels = map.levels();
     if (!leadsTheMap.getAsBoolean() || !editor.current().isKnown() || !levels.isSupported()) {
       raisedTo = FeatureLevel.FIRST;
-      problem = null;
+      failure = null;
       return;
     }
-    if (problem != null && System.nanoTime() - failedNanos < PAUSE.toNanos()) {
-      return;
+    ExecutionException last = failure;
+    if (last != null && System.nanoTime() - failedNanos < PAUSE.toNanos()) {
+      throw last;
     }
     try {
       if (Math.min(levels.level(), raisedTo) < levels.target()) {
@@ -93,11 +96,11 @@ public final class UpgradeDriver {
       } else if (!timed(map).equals(map)) {
         runTimer();
       }
-      problem = null;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      failure = null;
+
     } catch (ExecutionException | TimeoutException | ArchiveException e) {
       failed(e);
+      throw e;
     }
   }
 
@@ -108,10 +111,7 @@ public final class UpgradeDriver {
             + (cause == null || cause.getMessage() == null
                 ? "a shard does not answer"
                 : cause.getMessage());
-    if (!why.equals(problem)) {
-      log.atWarn().log("{}; retrying", why);
-    }
-    problem = why;
+    failure = new ExecutionException(why, e);
     failedNanos = System.nanoTime();
   }
 

@@ -1,11 +1,12 @@
 package org.raftbroker.server.membership;
 
 import java.io.IOException;
+import org.raftbroker.time.Scheduler;
 
 /** Finds out which members are up, and reports it to the {@link Membership} that starts it. */
 public interface MemberSource {
   /** Starts to find members and to be found. Called once; the exception says why it cannot. */
-  void start(Membership membership) throws IOException;
+  void start(Membership membership, Scheduler scheduler) throws IOException;
 
   /**
    * Stops, and tells the other members, if it can, that this node has stopped or, {@code forGood},

@@ -18,6 +18,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +41,8 @@ public final class Membership implements AutoCloseable {
    * lists it. A day, so that operators still see in the morning what disappeared at night.
    */
   private static final Duration FORGET_AFTER = Duration.ofDays(1);
+
+  private static final Duration FORGET_PERIOD = Duration.ofMinutes(1);
 
   private final Member self;
   private final Map<String, Member> listedById;
@@ -110,11 +113,12 @@ public final class Membership implements AutoCloseable {
   }
 
   /** Starts to search for other members, and lets them find this node. Called once. */
-  public void start() throws IOException {
+  public void start(Scheduler scheduler) throws IOException {
     try {
       for (MemberSource source : sources) {
-        source.start(this);
+        source.start(this, scheduler);
       }
+      scheduler.repeat("member-expiry", FORGET_PERIOD, FORGET_PERIOD, this::forget);
     } catch (IOException e) {
       close();
       throw e;
@@ -171,7 +175,7 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /** Removes members that have been gone for too long. Call it regularly. */
+  /** Removes members that have been gone for too long. */
   public synchronized void forget() {
     Instant since = clock.instant().minus(FORGET_AFTER);
     sightingById

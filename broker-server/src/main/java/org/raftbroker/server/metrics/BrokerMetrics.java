@@ -35,6 +35,7 @@ import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.server.grpc.RequestObserver;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.time.BackgroundTasks;
 
 /**
  * The metrics of a node, with Prometheus' names and units. Any thread calls the observer methods,
@@ -140,6 +141,11 @@ public final class BrokerMetrics
   /** Adds the metrics of the groups in the shards that this node leads. Call once. */
   public void watch(Dispatchers dispatchers) {
     registry.getPrometheusRegistry().register(new GroupCollector(dispatchers));
+  }
+
+  /** Adds the health of the background tasks. Call once. */
+  public void watch(BackgroundTasks tasks) {
+    registry.getPrometheusRegistry().register(new TaskCollector(tasks));
   }
 
   /** Adds the number of this node's subscriptions of patterns. Call once. */

@@ -4,13 +4,12 @@ import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
 import io.netty.util.concurrent.EventExecutor;
-import io.netty.util.concurrent.Future;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Delivery;
 import org.raftbroker.engine.subscription.Outbound;
@@ -22,6 +21,8 @@ import org.raftbroker.proto.peer.FollowRequest;
 import org.raftbroker.proto.peer.FollowResponse;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 
 /**
  * One peer that follows subjects of a shard at this node's replica. Each subject has its own
@@ -42,7 +43,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
   private final Delivery delivery;
   private final Map<Long, SubjectFeed> followedByKey = new LinkedHashMap<>();
   private @Nullable Shard shard;
-  private @Nullable Future<?> signs;
+  private Scheduler.@Nullable Timer signs;
   private boolean closed;
 
   FollowCall(
@@ -60,9 +61,8 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     call.setOnReadyThreshold(MAX_UNSENT_BYTES);
     call.sendHeaders(new Metadata());
     call.request(1);
-    signs =
-        loop.scheduleAtFixedRate(
-            this::giveASign, SIGN_OF_LIFE_MILLIS, SIGN_OF_LIFE_MILLIS, TimeUnit.MILLISECONDS);
+    Duration period = Duration.ofMillis(SIGN_OF_LIFE_MILLIS);
+    signs = new SystemScheduler(loop).every(period, period, this::giveASign);
   }
 
   private void giveASign() {
@@ -162,7 +162,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
 
   private void cancelAll() {
     if (signs != null) {
-      signs.cancel(false);
+      signs.cancel();
     }
     List<SubjectFeed> all = List.copyOf(followedByKey.values());
     followedByKey.clear();

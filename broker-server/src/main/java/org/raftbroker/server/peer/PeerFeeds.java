@@ -1,16 +1,17 @@
 package org.raftbroker.server.peer;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import org.raftbroker.engine.subscription.Feeds;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.time.SystemScheduler;
 
 /** Follows subjects at other nodes, with one {@link ShardFeed} for each shard. Any thread. */
 public final class PeerFeeds implements Feeds {
-  private static final long PERIOD_MILLIS = 1_000;
+  private static final Duration PERIOD = Duration.ofSeconds(1);
 
   private final ReplicaDirectory directory;
   private final PeerConnections peers;
@@ -30,11 +31,7 @@ public final class PeerFeeds implements Feeds {
 
   private ShardFeed newFeed(int shard) {
     ShardFeed created = new ShardFeed(shard, directory, peers, loops.next());
-    var unused =
-        loops
-            .next()
-            .scheduleAtFixedRate(
-                created::check, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+    new SystemScheduler(loops.next()).every(PERIOD, PERIOD, created::check);
     return created;
   }
 

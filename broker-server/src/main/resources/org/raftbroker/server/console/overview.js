@@ -53,12 +53,13 @@ export class Overview {
     ], (row) => row.shard, "This node does not know any shards yet.");
     this.events = el("ol", {class: "events"});
     this.silence = el("p", {class: "problem", role: "status", hidden: true});
+    this.problems = el("div", {id: "problems", class: "problem", role: "status", hidden: true});
     this.noReplica = el("p", {id: "no-replica", class: "hint", hidden: true});
     this.level = el("p", {class: "hint"});
     this.about = el("p", {class: "hint"});
     this.element = el("div", {},
       el("h1", {class: "unseen"}, "Overview"),
-      this.silence, tiles,
+      this.silence, this.problems, tiles,
       el("div", {class: "charts"}, this.charts.map((chart) => chart.element)),
       el("section", {class: "card", "aria-labelledby": "nodes-title"}, el("h2", {id: "nodes-title"}, "Nodes"), this.nodes.element, this.noReplica, this.level),
       el("section", {class: "card", "aria-labelledby": "shards-title"}, el("h2", {id: "shards-title"}, "Shards"), this.shards.element),
@@ -117,6 +118,9 @@ export class Overview {
     const silence = silenceOf(overview.nodes);
     setText(this.silence, silence);
     show(this.silence, silence !== "");
+    const problems = nodes.flatMap((each) => (each.problems ?? []).map((problem) => `${each.nodeId}: ${problem}`));
+    setText(this.problems, problems.sort().join("\n"));
+    show(this.problems, problems.length > 0);
     this.set("Nodes", `${up} of ${expected}`, up < expected ? "not all are up" : "all are up", up < expected ? "bad" : "good");
     this.set("Shards", `${led} of ${shards.length}`, unknown ? "some have no leader" : "all have a leader", unknown ? "bad" : "good");
     this.set("Published", now.published === undefined ? "–" : `${brief(now.published)}/s`, now.errors ? `${brief(now.errors)}/s refused` : "in the whole cluster", now.errors ? "warn" : "");

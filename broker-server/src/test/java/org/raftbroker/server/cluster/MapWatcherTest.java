@@ -10,6 +10,8 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.storage.VersionedMap;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 
 final class MapWatcherTest {
   /**
@@ -22,7 +24,7 @@ final class MapWatcherTest {
     CurrentMap current = new CurrentMap(map);
     AtomicReference<VersionedMap> own = new AtomicReference<>(VersionedMap.NONE);
 
-    try (MapWatcher watcher =
+    MapWatcher watcher =
         new MapWatcher(
             current,
             own::get,
@@ -30,8 +32,9 @@ final class MapWatcherTest {
             (peer, version) -> {
               own.set(new VersionedMap(7, ClusterMapCodec.encode(map).asReadOnlyByteBuffer()));
               return new CompletableFuture<>();
-            })) {
-      watcher.start();
+            });
+    try (Scheduler scheduler = SystemScheduler.create("test", 1)) {
+      watcher.start(scheduler);
 
       assertThat(current.newerThan(0, Duration.ofSeconds(9).toMillis()).join().version())
           .isEqualTo(7);

@@ -60,6 +60,7 @@ class MetricsPageTest {
                   .build())
           .join();
       metrics.watch(dispatchers);
+      metrics.watch(leader.timer.tasks());
       metrics.watchPatterns(() -> 0);
       metrics.watch(new FixedShards(List.of(new ScriptedShard(FOLLOWER))));
       metrics.watch(new ScriptedDelivery(1, new Lag(0, 0)));

@@ -6,6 +6,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.Scheduler;
 
 /** One life of a program on a host. It can stand still and die, with all its threads. */
@@ -14,6 +15,7 @@ final class SimulatedProcess {
   final Scheduler main = new Threads(1);
 
   private final World world;
+  private final BackgroundTasks backgroundTasks = new BackgroundTasks(main::nanoTime);
   private final long originNanos;
   private long pausedUntilNanos;
   private boolean alive = true;
@@ -104,6 +106,11 @@ final class SimulatedProcess {
           work.run();
         }
       }
+    }
+
+    @Override
+    public BackgroundTasks tasks() {
+      return backgroundTasks;
     }
 
     @Override

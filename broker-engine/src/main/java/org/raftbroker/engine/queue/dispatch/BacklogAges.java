@@ -7,29 +7,25 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
-import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.OldestMessage;
 import org.raftbroker.raft.ReplicatedShard;
-import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Finds the oldest due message of each group of a shard, also of those without workers. It reads
  * only the front of the index of pending work. Any thread; nothing blocks.
  */
 final class BacklogAges {
-  private static final Logger log = LoggerFactory.getLogger(BacklogAges.class);
 
   private static final Duration PERIOD = Duration.ofSeconds(5);
 
@@ -38,9 +34,13 @@ final class BacklogAges {
 
   private static final int PAGE = 16;
 
+  /** For a round over all groups, including pauses and reads from the archive. */
+  private static final Duration TIMEOUT = Duration.ofMinutes(15);
+
   private final ReplicatedShard shard;
   private final InstantSource clock;
   private final Scheduler threads;
+  private final BackgroundTask task;
   private final Map<Long, OldestMessage> byEpoch = new ConcurrentHashMap<>();
   // Searches that callers wait for and that have not begun, by epoch. Callers share them.
   private final Map<Long, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
@@ -49,6 +49,7 @@ final class BacklogAges {
     this.shard = shard;
     this.clock = clock;
     this.threads = threads;
+    this.task = threads.tasks().register("backlog-age", shard.number()).withTimeout(TIMEOUT);
   }
 
   void start() {
@@ -69,7 +70,7 @@ final class BacklogAges {
       threads.execute(
           () -> {
             wanted.remove(group.epoch());
-            attempt(() -> measure(group));
+            task.run(() -> measure(group));
             own.complete(null);
           });
     }
@@ -78,40 +79,41 @@ final class BacklogAges {
 
   private void measureAll() {
     Queue<Group> groups = new ArrayDeque<>();
-    if (shard.leads()) {
-      attempt(() -> groups.addAll(shard.reader().groups("", Integer.MAX_VALUE)));
-    }
-    groups.removeIf(group -> group.progress().backlog() == 0);
-    byEpoch.keySet().retainAll(groups.stream().map(Group::epoch).collect(Collectors.toSet()));
-    measureNext(groups);
+    var unused =
+        task.track(
+                () -> {
+                  if (shard.leads()) {
+                    groups.addAll(shard.reader().groups("", Integer.MAX_VALUE));
+                  }
+                  groups.removeIf(group -> group.progress().backlog() == 0);
+                  byEpoch
+                      .keySet()
+                      .retainAll(groups.stream().map(Group::epoch).collect(Collectors.toSet()));
+                  CompletableFuture<Boolean> round = new CompletableFuture<>();
+                  measureNext(groups, round, null);
+                  return round;
+                })
+            .whenComplete((done, failure) -> start());
   }
 
-  private void measureNext(Queue<Group> groups) {
+  /** Measures the remaining groups. A failure fails the round, but does not skip other groups. */
+  private void measureNext(
+      Queue<Group> groups, CompletableFuture<Boolean> round, @Nullable Throwable failure) {
     Group next = groups.poll();
-    if (next == null) {
-      start();
-      return;
-    }
-    long beginNanos = threads.nanoTime();
-    attempt(() -> measure(next));
-    threads.schedule(
-        Duration.ofNanos(PAUSE_FACTOR * (threads.nanoTime() - beginNanos)),
-        () -> measureNext(groups));
-  }
-
-  private void attempt(Runnable read) {
-    try {
-      read.run();
-    } catch (StoreException | BrokerException | CompletionException e) {
-      log.atDebug()
-          .setCause(e)
-          .addKeyValue("shard", shard.number())
-          .log("cannot find the oldest message of a group; the last one applies");
-    } catch (RuntimeException e) {
-      log.atError()
-          .setCause(e)
-          .addKeyValue("shard", shard.number())
-          .log("finding the oldest message of a group failed unexpectedly");
+    if (next != null) {
+      long beginNanos = threads.nanoTime();
+      var unused =
+          CompletableFuture.completedFuture(next)
+              .thenAccept(this::measure)
+              .whenComplete(
+                  (done, thrown) ->
+                      threads.schedule(
+                          Duration.ofNanos(PAUSE_FACTOR * (threads.nanoTime() - beginNanos)),
+                          () -> measureNext(groups, round, thrown == null ? failure : thrown)));
+    } else if (failure != null) {
+      round.completeExceptionally(failure);
+    } else {
+      round.complete(true);
     }
   }
 

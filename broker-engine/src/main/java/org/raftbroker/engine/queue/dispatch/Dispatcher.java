@@ -19,6 +19,7 @@ import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -56,7 +57,8 @@ public final class Dispatcher {
   }
 
   void start() {
-    thread.every(Duration.ZERO, LEADERSHIP_PERIOD, this::current);
+    BackgroundTask task = thread.tasks().register("dispatch", shard.number());
+    thread.every(Duration.ZERO, LEADERSHIP_PERIOD, () -> task.run(this::current));
     ages.start();
   }
 

@@ -22,6 +22,7 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.time.Scheduler;
 import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,8 +36,6 @@ public final class JGroupsSource implements MemberSource {
 
   /** How long to wait until the others have confirmed the good-bye. */
   private static final Duration GOOD_BYE_TIMEOUT = Duration.ofSeconds(2);
-
-  private static final long FORGET_PERIOD_SECONDS = 30;
 
   private final Member self;
   private final org.raftbroker.config.Address advertised;
@@ -85,7 +84,7 @@ public final class JGroupsSource implements MemberSource {
   }
 
   @Override
-  public void start(Membership membership) throws IOException {
+  public void start(Membership membership, Scheduler scheduler) throws IOException {
     ExtendedUUID.setPrintFunction(GossipAddress::show);
     GossipAddress own = new GossipAddress(self, System.currentTimeMillis());
     var stack = GossipStack.of(advertised, bind, credentials, config, moreContacts);
@@ -97,16 +96,7 @@ public final class JGroupsSource implements MemberSource {
       opened.stack().getTransport().getDiagnosticsHandler().setEnabled(false);
       channel = opened;
       opened.connect(credentials.cluster());
-      var unused =
-          opened
-              .stack()
-              .getTransport()
-              .getTimer()
-              .scheduleWithFixedDelay(
-                  membership::forget,
-                  FORGET_PERIOD_SECONDS,
-                  FORGET_PERIOD_SECONDS,
-                  TimeUnit.SECONDS);
+
     } catch (Exception e) { // whatever JGroups throws
       throw new IOException(
           String.format(

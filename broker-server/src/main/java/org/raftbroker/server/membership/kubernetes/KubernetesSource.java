@@ -11,14 +11,14 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.JsonNode;
@@ -45,12 +45,11 @@ public final class KubernetesSource implements MemberSource {
   private final ServiceAccount account;
   private final ApiServer api;
   private final CountDownLatch answered = new CountDownLatch(1);
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "kubernetes"));
+  private volatile @Nullable Scheduler thread;
 
-  // Only touched on the thread, as are the next two fields.
+  // Only touched on the thread, as is the next field.
   private final Departures departures;
-  private boolean warned;
+
   private boolean warnedOfSelf;
 
   private volatile Map<String, String> ipByPod = Map.of();
@@ -70,13 +69,14 @@ public final class KubernetesSource implements MemberSource {
    * server does not answer, but not without the files of the service account.
    */
   @Override
-  public void start(Membership membership) throws IOException {
+  public void start(Membership membership, Scheduler scheduler) throws IOException {
     var unusedNamespace = account.namespace();
     var unusedToken = account.token();
     var unusedTrust = account.trust(account.ca());
-    var unused =
-        thread.scheduleWithFixedDelay(
-            () -> poll(membership), 0, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+    Scheduler forked = scheduler.fork("kubernetes", 1);
+    thread = forked;
+    forked.repeat(
+        "kubernetes", Duration.ZERO, Duration.ofMillis(PERIOD_MILLIS), () -> poll(membership));
     try {
       if (!answered.await(FIRST_ANSWER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
         log.atWarn().log("no contacts from the Kubernetes API server yet; starting without");
@@ -87,15 +87,12 @@ public final class KubernetesSource implements MemberSource {
   }
 
   /** Asks once. */
-  void poll(Membership membership) {
+  void poll(Membership membership) throws IOException {
     try {
       Map<String, String> pods = pods();
       ipByPod = pods;
       answered.countDown();
-      if (warned) {
-        log.atInfo().log("the Kubernetes API server is back");
-        warned = false;
-      }
+
       if (isSelfAmong(pods)) {
         // After the pods: a pod that is wanted again since then may not be in the list yet.
         Optional<Ordinals> wanted = wanted();
@@ -107,17 +104,13 @@ public final class KubernetesSource implements MemberSource {
       }
     } catch (IOException e) {
       departures.interrupted();
-      if (!warned && !thread.isShutdown()) {
-        log.atWarn()
-            .log(
-                "cannot read from the Kubernetes API server ({}); keeping the last known pods"
-                    + " until it is back (membership.kubernetes)",
-                e.getMessage());
-        warned = true;
-      }
+      throw new IOException(
+          "cannot read from the Kubernetes API server (%s); keeping the last known pods (membership.kubernetes)"
+              .formatted(e.getMessage()),
+          e);
     } catch (RuntimeException e) {
       departures.interrupted();
-      log.atError().setCause(e).log("finding scaled-away pods failed; retrying");
+      throw e;
     }
   }
 
@@ -194,6 +187,9 @@ public final class KubernetesSource implements MemberSource {
 
   @Override
   public void close(boolean forGood) {
-    thread.shutdownNow();
+    Scheduler started = thread;
+    if (started != null) {
+      started.close();
+    }
   }
 }

@@ -4,13 +4,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePackException;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberSource;
 import org.raftbroker.server.membership.Membership;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,7 +30,8 @@ public final class SerfSource implements MemberSource {
   private final Member self;
   private final String cluster;
   private final SerfConfig config;
-  private final CountDownLatch closed = new CountDownLatch(1);
+  private volatile @Nullable Scheduler thread;
+  private volatile boolean isClosed;
   private volatile @Nullable SerfConnection connection;
 
   /** Creates the source. Agents that announce a member of another cluster are ignored. */
@@ -43,55 +43,51 @@ public final class SerfSource implements MemberSource {
 
   /** Starts to ask the agent, without waiting for it: it may start later. */
   @Override
-  public void start(Membership membership) throws IOException {
+  public void start(Membership membership, Scheduler scheduler) throws IOException {
     Map<String, String> tags = SerfTags.of(cluster, self);
-    new Thread(() -> run(tags, membership), "serf").start();
-  }
-
-  private void run(Map<String, String> tags, Membership membership) {
     SerfView view = new SerfView(cluster, membership);
-    boolean warned = false;
-    do {
-      boolean answered = false;
-      try (SerfConnection open = SerfConnection.open(config.rpc(), config.authKey().reveal())) {
-        connection = open;
-        open.setTags(tags, List.of(SerfTags.STATE));
-        do {
-          view.onMembers(open.members());
-          if (!answered) {
-            log.atInfo().addKeyValue("agent", config.rpc()).log("connected to the Serf agent");
-          }
-          answered = true;
-          membership.forget();
-        } while (!isClosedAfterPause());
-      } catch (IOException | MessagePackException e) {
-        connection = null;
-        if ((answered || !warned) && closed.getCount() > 0) {
-          log.atWarn()
-              .addKeyValue("agent", config.rpc())
-              .log(
-                  "no answer from the Serf agent ({}); keeping the last known members until it is"
-                      + " back (membership.serf)",
-                  e.getMessage());
-          warned = true;
-        }
-      }
-    } while (!isClosedAfterPause());
+    Scheduler forked = scheduler.fork("serf", 1);
+    thread = forked;
+    forked.repeat("serf", Duration.ZERO, PERIOD, () -> poll(tags, view));
   }
 
-  private boolean isClosedAfterPause() {
+  private void poll(Map<String, String> tags, SerfView view) throws IOException {
     try {
-      return closed.await(PERIOD.toMillis(), TimeUnit.MILLISECONDS);
-    } catch (InterruptedException e) {
-      throw new IllegalStateException("this thread is never interrupted", e);
+      SerfConnection open = connection;
+      if (open == null) {
+        open = SerfConnection.open(config.rpc(), config.authKey().reveal());
+        connection = open;
+        if (isClosed) {
+          disconnect();
+          return;
+        }
+        open.setTags(tags, List.of(SerfTags.STATE));
+        log.atInfo().addKeyValue("agent", config.rpc()).log("connected to the Serf agent");
+      }
+      view.onMembers(open.members());
+    } catch (IOException | MessagePackException e) {
+      disconnect();
+      throw new IOException(
+          "no response from the Serf agent at %s (%s); keeping the last known members (membership.serf)"
+              .formatted(config.rpc(), e.getMessage()),
+          e);
+    }
+  }
+
+  private void disconnect() {
+    SerfConnection open = connection;
+    connection = null;
+    if (open != null) {
+      open.close();
     }
   }
 
   /** The agent keeps running, because it may serve other programs. */
   @Override
   public void close(boolean forGood) {
+    isClosed = true;
     SerfConnection open = connection;
-    if (open != null && closed.getCount() > 0) {
+    if (open != null) {
       try {
         open.setTags(Map.of(SerfTags.STATE, forGood ? SerfTags.LEFT : SerfTags.STOPPED), List.of());
       } catch (IOException e) {
@@ -100,9 +96,10 @@ public final class SerfSource implements MemberSource {
             .log("saying good-bye failed ({}); other members will detect the stop", e.getMessage());
       }
     }
-    closed.countDown();
-    if (open != null) {
-      open.close();
+    Scheduler started = thread;
+    if (started != null) {
+      started.close();
     }
+    disconnect();
   }
 }

@@ -18,6 +18,7 @@ import org.raftbroker.server.membership.Fleet;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Members that gossip on this machine. The first started member is the contact for all. */
@@ -74,7 +75,7 @@ final class GossipFleet implements Fleet {
   private Membership start(Member member, JGroupsSource source) throws IOException {
     Membership membership = membership(member, source);
     started.put(membership, source);
-    membership.start();
+    membership.start(SystemScheduler.create("membership", 1));
     return membership;
   }
 

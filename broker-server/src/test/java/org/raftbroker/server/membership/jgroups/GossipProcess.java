@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.List;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.membership.Member;
+import org.raftbroker.time.SystemScheduler;
 
 /**
  * A process with a single member. It ends when its input ends, so that it never outlives its test.
@@ -25,7 +26,7 @@ final class GossipProcess {
     JGroupsSource source =
         GossipFleet.source(
             member, Address.parse(args[4]), List.of(Address.parse(args[6])), GossipFleet.CLUSTER);
-    GossipFleet.membership(member, source).start();
+    GossipFleet.membership(member, source).start(SystemScheduler.create("membership", 1));
     System.out.println(STARTED);
     while (System.in.read() >= 0) {
       // ignore the input

@@ -23,6 +23,8 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.RecordedChanges;
+import org.raftbroker.time.BackgroundTasks;
+import org.raftbroker.time.SystemScheduler;
 
 /** Uses a small server with the required part of the Kubernetes API. */
 @Tag("integration")
@@ -52,7 +54,7 @@ class KubernetesSourceTest {
       api.pod("b-" + i, "10.0.0." + i);
       membership.report(member(i), Presence.UP);
     }
-    source.poll(membership);
+    poll();
   }
 
   @AfterEach
@@ -76,9 +78,13 @@ class KubernetesSourceTest {
         .collect(Collectors.joining(" "));
   }
 
+  private void poll() {
+    new BackgroundTasks(nanos::get).register("kubernetes").run(() -> source.poll(membership));
+  }
+
   private void pollAfter(Duration time) {
     nanos.addAndGet(time.toNanos());
-    source.poll(membership);
+    poll();
   }
 
   private void scaleToThree() {
@@ -87,7 +93,7 @@ class KubernetesSourceTest {
       api.deletePod("b-" + i);
       membership.report(member(i), Presence.STOPPED);
     }
-    source.poll(membership);
+    poll();
   }
 
   @Test
@@ -108,7 +114,7 @@ class KubernetesSourceTest {
   void aPodThatRestartsIsStillAMember() {
     api.deletePod("b-1");
     membership.report(member(1), Presence.STOPPED);
-    source.poll(membership);
+    poll();
     pollAfter(GONE_AFTER.multipliedBy(100));
 
     assertThat(contacts()).isEqualTo("10.0.0.2 10.0.0.3 10.0.0.4");
@@ -122,7 +128,7 @@ class KubernetesSourceTest {
     RecordedChanges changes = RecordedChanges.of(membership);
 
     api.scale("b", 4);
-    source.poll(membership);
+    poll();
     membership.report(member(3), Presence.UP);
 
     assertThat(presences()).isEqualTo("up up up up left");
@@ -134,7 +140,7 @@ class KubernetesSourceTest {
     api.scale("b", 4);
     api.unlabel("b-4");
     membership.report(member(4), Presence.FAILED);
-    source.poll(membership);
+    poll();
     pollAfter(GONE_AFTER);
 
     assertThat(contacts()).isEqualTo("10.0.0.1 10.0.0.2 10.0.0.3");
@@ -156,7 +162,7 @@ class KubernetesSourceTest {
   void aDeletedStatefulSetTakesNobodyAlong() {
     scaleToThree();
     api.deleteStatefulSet("b");
-    source.poll(membership);
+    poll();
     pollAfter(GONE_AFTER);
 
     assertThat(presences()).isEqualTo("up up up stopped stopped");
@@ -172,7 +178,7 @@ class KubernetesSourceTest {
     assertThat(presences()).isEqualTo("up up up stopped stopped");
     assertThat(contacts()).isEqualTo("10.0.0.1 10.0.0.2");
     api.outage(false);
-    source.poll(membership);
+    poll();
     assertThat(presences()).isEqualTo("up up up stopped stopped");
     pollAfter(GONE_AFTER);
     assertThat(presences()).isEqualTo("up up up left left");
@@ -182,11 +188,11 @@ class KubernetesSourceTest {
   void aRenewedTokenIsTaken() throws Exception {
     api.accept("second");
     api.deletePod("b-4");
-    source.poll(membership);
+    poll();
     assertThat(contacts()).isEqualTo("10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4");
 
     Files.writeString(directory.resolve("token"), "second\n");
-    source.poll(membership);
+    poll();
 
     assertThat(contacts()).isEqualTo("10.0.0.1 10.0.0.2 10.0.0.3");
   }
@@ -199,11 +205,11 @@ class KubernetesSourceTest {
     String right = Files.readString(ca);
     Files.copy(elsewhere.resolve("ca.crt"), ca, StandardCopyOption.REPLACE_EXISTING);
     int before = api.requests().size();
-    source.poll(membership);
+    poll();
     assertThat(api.requests()).hasSize(before);
 
     Files.writeString(ca, right);
-    source.poll(membership);
+    poll();
 
     assertThat(api.requests()).hasSizeGreaterThan(before);
   }
@@ -211,17 +217,17 @@ class KubernetesSourceTest {
   @Test
   void filesThatCannotBeUsedAreNamedAtTheStart() throws Exception {
     Files.writeString(directory.resolve("ca.crt"), "no certificate\n");
-    assertThatThrownBy(() -> source.start(membership))
+    assertThatThrownBy(() -> source.start(membership, SystemScheduler.create("membership", 1)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("ca.crt is not a list");
 
     Files.delete(directory.resolve("token"));
-    assertThatThrownBy(() -> source.start(membership))
+    assertThatThrownBy(() -> source.start(membership, SystemScheduler.create("membership", 1)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("token does not exist");
 
     Files.writeString(directory.resolve("namespace"), "\n");
-    assertThatThrownBy(() -> source.start(membership))
+    assertThatThrownBy(() -> source.start(membership, SystemScheduler.create("membership", 1)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("namespace is empty");
   }

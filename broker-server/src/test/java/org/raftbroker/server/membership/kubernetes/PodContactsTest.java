@@ -17,6 +17,7 @@ import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.jgroups.JGroupsConfig;
 import org.raftbroker.server.membership.jgroups.JGroupsSource;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
 /** Real gossip whose only contacts are the pods. */
@@ -43,7 +44,7 @@ class PodContactsTest {
         members.add(member(api, 1, new Address("127.0.0.3", gossip)));
 
         for (Membership membership : members) {
-          membership.start();
+          membership.start(SystemScheduler.create("membership", 1));
         }
 
         for (Membership membership : members) {

@@ -14,6 +14,7 @@ import org.raftbroker.server.membership.Fleet;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.time.SystemScheduler;
 
 /** Members on this machine, each with its own real Serf agent. */
 final class SerfFleet implements Fleet {
@@ -57,7 +58,7 @@ final class SerfFleet implements Fleet {
     startAgent(member.id());
     Membership membership = membership(member, SerfAgent.AUTH_KEY);
     started.add(membership);
-    membership.start();
+    membership.start(SystemScheduler.create("membership", 1));
     return membership;
   }
 

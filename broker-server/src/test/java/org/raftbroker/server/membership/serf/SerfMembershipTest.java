@@ -18,6 +18,7 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
+import org.raftbroker.time.SystemScheduler;
 
 /** Membership with real Serf agents. */
 @Tag("slow")
@@ -96,7 +97,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
     Membership here = serf().start(two);
     serf().startAgent("n1");
     try (Membership refused = serf().membership(one, "another-key")) {
-      refused.start();
+      refused.start(SystemScheduler.create("membership", 1));
 
       Awaitility.await()
           .during(Duration.ofSeconds(2))
@@ -112,7 +113,8 @@ final class SerfMembershipTest extends DynamicMembershipTest {
     String host = "h".repeat(150) + ".example";
     Member far = new Member("n1", new Address(host, 1), new Address(host, 2), new Address(host, 3));
 
-    assertThatThrownBy(() -> serf().membership(far, "").start())
+    assertThatThrownBy(
+            () -> serf().membership(far, "").start(SystemScheduler.create("membership", 1)))
         .isInstanceOf(IOException.class)
         .hasMessageStartingWith("the tags of this node need 5")
         .hasMessageContaining("Serf takes 512; use shorter host names");

@@ -1,0 +1,208 @@
+package org.raftbroker.time;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Runs the steps of one background task, and records whether they succeed. The owner of the task
+ * decides when, and on which thread, a step runs.
+ *
+ * <p>A task has a <em>problem</em> if it has been failing for {@link #GRACE_PERIOD}, if it recently
+ * hit a bug, or if no step has finished within its timeout. The timeout also detects a task that is
+ * no longer scheduled. Thread-safe; no lock is held while a step runs.
+ */
+public final class BackgroundTask {
+  private static final Logger log = LoggerFactory.getLogger(BackgroundTask.class);
+
+  /** Longer than a leader election, during which failures are normal. */
+  static final Duration GRACE_PERIOD = Duration.ofSeconds(10);
+
+  /** How often a lasting problem is logged, and how long a bug counts as a problem. */
+  static final Duration REPORT_PERIOD = Duration.ofMinutes(5);
+
+  /** Several times the longest wait for another node. */
+  static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(2);
+
+  private final String name;
+  private final String label;
+  private final BackgroundTasks tasks;
+
+  // Guarded by this.
+  private Duration timeout = DEFAULT_TIMEOUT;
+  private long finishedNanos;
+  private long succeededNanos;
+  private @Nullable Throwable failure;
+  private long failingSinceNanos;
+  private @Nullable Throwable bug;
+  private long bugNanos;
+  private boolean isReported;
+  private long reportedNanos;
+
+  /** One step of a task. */
+  public interface Step {
+    void run() throws Exception;
+  }
+
+  BackgroundTask(String name, String label, BackgroundTasks tasks) {
+    this.name = name;
+    this.label = label;
+    this.tasks = tasks;
+    this.finishedNanos = tasks.nanoTime();
+    this.succeededNanos = finishedNanos;
+  }
+
+  /** Sets the maximum time between the ends of two steps, and returns this task. */
+  public synchronized BackgroundTask withTimeout(Duration maximum) {
+    timeout = maximum;
+    return this;
+  }
+
+  /** Runs a step on the calling thread, and returns whether it succeeded. Never throws. */
+  public boolean run(Step step) {
+    try {
+      step.run();
+      succeeded();
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (Exception | Error e) {
+      failed(e);
+    }
+    return false;
+  }
+
+  /** Starts an asynchronous step, and returns its result. An exception fails the future. */
+  public <T> CompletableFuture<T> track(Supplier<CompletableFuture<T>> step) {
+    return CompletableFuture.completedFuture(step)
+        .thenCompose(Supplier::get)
+        .whenComplete(
+            (result, thrown) -> {
+              if (thrown == null) {
+                succeeded();
+              } else {
+                failed(thrown);
+              }
+            });
+  }
+
+  private synchronized void succeeded() {
+    finishedNanos = tasks.nanoTime();
+    succeededNanos = finishedNanos;
+    failure = null;
+  }
+
+  private synchronized void failed(Throwable thrown) {
+    if (tasks.isClosed() || Thread.currentThread().isInterrupted()) {
+      return; // a shutdown aborts running steps
+    }
+    Throwable cause = unwrap(thrown);
+    finishedNanos = tasks.nanoTime();
+    if (failure == null) {
+      failingSinceNanos = finishedNanos;
+    }
+    failure = cause;
+    if (isBug(thrown)) {
+      reportBug(cause);
+    } else {
+      log.atDebug()
+          .setCause(cause)
+          .addKeyValue("task", label)
+          .log("background task failed; retrying");
+    }
+  }
+
+  synchronized void reportBug(Throwable cause) {
+    if (bug == null || hasPassed(REPORT_PERIOD, bugNanos)) {
+      bug = cause;
+      bugNanos = tasks.nanoTime();
+      log.atError()
+          .setCause(cause)
+          .addKeyValue("task", label)
+          .log("background task failed unexpectedly");
+    }
+  }
+
+  private static Throwable unwrap(Throwable thrown) {
+    Throwable cause = thrown.getCause();
+    return cause != null
+            && (thrown instanceof ExecutionException || thrown instanceof CompletionException)
+        ? unwrap(cause)
+        : thrown;
+  }
+
+  /**
+   * Distinguishes programming errors from outages, which have checked or dedicated exception types.
+   * The exception is {@link IllegalStateException} in a future: a replica that is starting or
+   * stopping fails proposals with it.
+   */
+  private static boolean isBug(Throwable thrown) {
+    Throwable cause = unwrap(thrown);
+    return cause instanceof Error
+        || (cause instanceof RuntimeException
+            && Set.of("java.lang", "java.util", "java.nio", "java.time")
+                .contains(cause.getClass().getPackageName())
+            && (!(cause instanceof IllegalStateException)
+                || thrown instanceof IllegalStateException));
+  }
+
+  /** Returns the name, which all shards' instances of a task share. */
+  public String name() {
+    return name;
+  }
+
+  /** Returns the time since the last successful step, or since the task was registered. */
+  public synchronized Duration sinceSuccess() {
+    return since(succeededNanos);
+  }
+
+  /** Returns a description of the task's problem; null if the task is healthy. */
+  public synchronized @Nullable String problem() {
+    if (hasPassed(timeout, finishedNanos)) {
+      return "background task %s is stuck: no step has finished for %s s"
+          .formatted(label, since(finishedNanos).toSeconds());
+    }
+    if (failure != null && hasPassed(GRACE_PERIOD, failingSinceNanos)) {
+      return "background task %s has been failing for %s s: %s"
+          .formatted(
+              label,
+              since(failingSinceNanos).toSeconds(),
+              Objects.requireNonNullElse(failure.getMessage(), failure.getClass().getSimpleName()));
+    }
+    return bug == null || hasPassed(REPORT_PERIOD, bugNanos)
+        ? null
+        : "background task %s failed with %s; see the node's log"
+            .formatted(label, bug.getClass().getSimpleName());
+  }
+
+  /** Logs a new problem at WARN, a lasting one at ERROR, and the recovery at INFO. */
+  synchronized void logProblem() {
+    String problem = problem();
+    if (problem == null && isReported) {
+      log.atInfo().addKeyValue("task", label).log("background task recovered");
+    } else if (problem != null && (!isReported || hasPassed(REPORT_PERIOD, reportedNanos))) {
+      reportedNanos = tasks.nanoTime();
+      log.atLevel(isReported ? Level.ERROR : Level.WARN)
+          .setCause(isReported ? failure : null)
+          .addKeyValue("problem", problem)
+          .log("background task is unhealthy");
+    }
+    isReported = problem != null;
+  }
+
+  private boolean hasPassed(Duration time, long sinceNanos) {
+    return since(sinceNanos).compareTo(time) >= 0;
+  }
+
+  private Duration since(long nanos) {
+    return Duration.ofNanos(tasks.nanoTime() - nanos);
+  }
+}
