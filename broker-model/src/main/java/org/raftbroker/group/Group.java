@@ -4,6 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogGroupSettings;
 
@@ -33,7 +34,13 @@ public record Group(
   /** Most groups of a cluster. Every replica has all of them in memory. */
   public static final int MAX_COUNT = 4096;
 
+  /** The header of a resent dead letter that has its original ID. */
+  public static final String RESENT_FROM = "raftbroker-resent-from";
+
   private static final int FAIR_BUCKETS = 256;
+
+  /** The buckets of a fair group take far more memory than a pattern. */
+  private static final int FAIR_GROUP_SLOTS = 16;
 
   public static long revisionOf(@Nullable Group group) {
     return group == null ? NO_REVISION : group.revision;
@@ -60,6 +67,16 @@ public record Group(
       }
     }
     return false;
+  }
+
+  /** Returns how much it counts against a share: memory and matching time grow with patterns. */
+  public int slots() {
+    return buckets() == 1 ? subjects().size() : FAIR_GROUP_SLOTS;
+  }
+
+  /** Returns the name of the tenant whose resources it uses: the owner of its first pattern. */
+  public String tenant(Tenants tenants) {
+    return subjects().isEmpty() ? "" : tenants.nameOf(SubjectPattern.accepted(subjects().get(0)));
   }
 
   public boolean isOrdered() {

@@ -46,22 +46,27 @@ public final class PatternIndex<T> {
   /**
    * Passes on a value once for each of its patterns that matches. The action must not change the
    * index.
+   *
+   * @return the number of patterns that were compared
    */
-  public void forEachMatch(Subject subject, Consumer<T> action) {
+  public int forEachMatch(Subject subject, Consumer<T> action) {
+    int compared = 0;
     String name = subject.name();
     int end = 0;
     do {
-      forEachMatch(name.substring(0, end), subject, action);
+      compared += forEachMatch(name.substring(0, end), subject, action);
       end = name.indexOf('.', end) + 1;
     } while (end > 0);
-    forEachMatch(name, subject, action);
+    return compared + forEachMatch(name, subject, action);
   }
 
-  private void forEachMatch(String prefix, Subject subject, Consumer<T> action) {
-    for (Item<T> item : itemsByPrefix.getOrDefault(prefix, Set.of())) {
+  private int forEachMatch(String prefix, Subject subject, Consumer<T> action) {
+    Set<Item<T>> candidates = itemsByPrefix.getOrDefault(prefix, Set.of());
+    for (Item<T> item : candidates) {
       if (item.pattern.matches(subject)) {
         action.accept(item.value);
       }
     }
+    return candidates.size();
   }
 }

@@ -87,6 +87,21 @@ public final class SubjectPattern {
     return covers(only(subject));
   }
 
+  /**
+   * Returns the pattern for those of its subjects that start with a prefix.
+   *
+   * @param prefix empty, or whole tokens with a trailing dot; at least one subject must have it
+   */
+  public SubjectPattern within(String prefix) {
+    int at = 0;
+    for (int i = 0; i < prefix.length() && text.charAt(at) != '>'; i++) {
+      if (prefix.charAt(i) == '.') {
+        at = text.indexOf('.', at) + 1;
+      }
+    }
+    return new SubjectPattern(prefix + text.substring(at));
+  }
+
   /** Returns whether a text has a wildcard, so that it cannot be a subject. */
   public static boolean hasWildcard(String text) {
     return text.indexOf('*') >= 0 || text.indexOf('>') >= 0;

@@ -37,6 +37,15 @@ public record Retention(
   /** Each publish is compared with all policies. */
   public static final int MAX_POLICIES = 256;
 
+  /** Above this many floors, some are merged. Must not differ between replicas. */
+  private static final int MERGE_THRESHOLD = 2 * MAX_POLICIES;
+
+  /** Floors that a tenant keeps unmerged, however many other tenants have. */
+  private static final int FLOORS_PER_TENANT = 16;
+
+  /** Each new subject is compared with all floors. */
+  private static final int MAX_FLOORS = 4096;
+
   public Retention {
     policies = List.copyOf(policies);
     floors = Map.copyOf(floors);
@@ -101,7 +110,46 @@ public record Retention(
     return new Retention(version, policies, changedAtMillis, floors, id);
   }
 
-  /** Returns this version after a subject of a pattern was forgotten with this highest id. */
+  /**
+   * Returns this version after a subject was forgotten, without raising another tenant's floor.
+   *
+   * @param subjects the pattern of the subject's policy
+   * @param tenantPrefix empty if the subject has no tenant; floors then merge by first token
+   * @param id the subject's highest ID
+   * @return null if the floor table is full, so that the subject must not be forgotten
+   */
+  public @Nullable Retention withTenantFloor(
+      SubjectPattern subjects, String tenantPrefix, long id) {
+    String pattern = subjects.within(tenantPrefix).toString();
+    if (id <= floors.getOrDefault(pattern, 0L)) {
+      return this;
+    }
+    Map<String, Long> raised = new HashMap<>(floors);
+    boolean isNew = raised.put(pattern, id) == null;
+    String scope =
+        tenantPrefix.isEmpty()
+            ? pattern.substring(0, subjects.prefix().indexOf('.') + 1)
+            : tenantPrefix;
+    if (isNew && raised.size() > MERGE_THRESHOLD && !scope.isEmpty()) {
+      Map<String, Long> own = new HashMap<>(raised);
+      own.keySet().removeIf(key -> !key.startsWith(scope));
+      if (own.size() > FLOORS_PER_TENANT) {
+        raised.keySet().removeAll(own.keySet());
+        raised.put(scope + ">", Collections.max(own.values()));
+      }
+    }
+    return raised.size() > MAX_FLOORS
+        ? null
+        : new Retention(version, policies, changedAtMillis, raised, restoreFloor);
+  }
+
+  /** Returns whether {@link #withFloor} could merge all floors if every policy added its own. */
+  public boolean risksGlobalFloor(SubjectPattern subjects) {
+    return floors.size() + policies.size() > MERGE_THRESHOLD
+        && !floors.containsKey(subjects.toString());
+  }
+
+  /** Does what {@link #withTenantFloor} does below feature level 3, where tenants share floors. */
   public Retention withFloor(SubjectPattern subjects, long id) {
     if (id <= floors.getOrDefault(subjects.toString(), 0L)) {
       return this;
@@ -113,7 +161,7 @@ public record Retention(
         policies,
         changedAtMillis,
         // Patterns can come and go for ever. One floor for all is higher than needed, but safe.
-        raised.size() <= 2 * MAX_POLICIES
+        raised.size() <= MERGE_THRESHOLD
             ? raised
             : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())),
         restoreFloor);

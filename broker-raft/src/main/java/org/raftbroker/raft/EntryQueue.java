@@ -7,6 +7,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
@@ -14,6 +17,12 @@ import org.raftbroker.storage.Outcome;
  * The leader's half of group commit: submissions of this and other nodes wait here to share a log
  * entry. An entry's cost is thread hand-offs, not bytes. So the next entry fills while one is in
  * flight, and only a full entry is proposed earlier.
+ *
+ * <p>Every entry passes here, so this class guarantees that a committed entry can be applied. It
+ * fills entries up to the {@link ApplyCost} budget, using the groups that the leader has applied.
+ * An entry creates at most one group, so the entries in flight add at most three. A submission that
+ * is too costly by itself never reaches the log. It gets {@link Outcome#OUT_OF_ORDER}, which every
+ * version takes for "this attempt changed nothing", and its sender splits it.
  *
  * <p>Any thread. Entries are proposed in the order in which their submissions arrived.
  */
@@ -25,13 +34,15 @@ final class EntryQueue {
   private final ReplicatedLog log;
   private final ReplicatedShard.Shared shared;
   private final int maxEntryBytes;
+  private final ApplyCost cost;
 
   // All guarded by "this".
   private final Deque<Waiting> waiting = new ArrayDeque<>();
   private long waitingBytes;
   private int inFlight;
 
-  EntryQueue(int shard, ReplicatedLog log, ReplicatedShard.Shared shared) {
+  EntryQueue(int shard, ReplicatedLog log, ReplicatedShard.Shared shared, ApplyCost cost) {
+    this.cost = cost;
     this.shard = shard;
     this.log = log;
     this.shared = shared;
@@ -83,6 +94,9 @@ final class EntryQueue {
     while (!waiting.isEmpty()
         && (inFlight == 0 || (waitingBytes >= maxEntryBytes && inFlight < MAX_FULL_IN_FLIGHT))) {
       List<Waiting> entry = takeEntry();
+      if (entry.isEmpty()) {
+        break; // all were rejected
+      }
       inFlight++;
       proposed.add(
           new Proposed(
@@ -109,15 +123,35 @@ final class EntryQueue {
   private List<Waiting> takeEntry() {
     List<Waiting> entry = new ArrayList<>();
     long bytes = 0;
+    long entryCost = 0;
+    boolean changesGroup = false;
     for (Waiting next = waiting.peek(); next != null; next = waiting.peek()) {
       if (!entry.isEmpty() && bytes + next.bytes > maxEntryBytes) {
         break;
       }
+      Command command = next.submission.command();
+      List<Subject> subjects = ApplyCost.subjects(command);
+      ApplyCost.Meter meter = cost.meter();
+      if (meter.add(subjects, cost.budget()) < subjects.size() && cost.exceedsLimit(subjects)) {
+        reject(waiting.remove());
+        continue;
+      }
+      entryCost += meter.total();
+      if ((!entry.isEmpty() && meter.total() > 0 && entryCost > cost.budget())
+          || (changesGroup && command instanceof ReplaceGroup)) {
+        break;
+      }
+      changesGroup |= command instanceof ReplaceGroup;
       entry.add(waiting.remove());
       bytes += next.bytes;
     }
     waitingBytes -= bytes;
     return entry;
+  }
+
+  private void reject(Waiting rejected) {
+    waitingBytes -= rejected.bytes;
+    shared.timer().execute(() -> rejected.outcome.complete(Outcome.OUT_OF_ORDER));
   }
 
   private void finish(

@@ -9,11 +9,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
 import java.util.function.IntToLongFunction;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Command.CommandBatch;
@@ -44,9 +47,6 @@ final class GroupCommit {
   /** Most full submissions in flight. The shard remembers the outcomes of twice as many. */
   private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
 
-  /** Limits the work of one apply: unlike a message, a command may have to search the store. */
-  private static final int MAX_BATCH_COMMANDS = 256;
-
   /** The shard forgets an origin after an hour of silence. This node starts a new one earlier. */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
@@ -62,12 +62,11 @@ final class GroupCommit {
   private final EntryQueue entries;
   private final IntToLongFunction diskPendingBytes;
 
-  private final Deque<Request> queue = new ArrayDeque<>();
+  private final Supplier<Tenants> tenants;
+  private final RequestQueue queue;
   private final Deque<Flight> flights = new ArrayDeque<>();
   private final Linger linger;
-  private int queuedMessages;
-  private long queuedBytes;
-  private long pendingBytes;
+
   private long origin;
   private long nextSequence = 1;
   private long lastSentNanos;
@@ -93,7 +92,11 @@ final class GroupCommit {
       ReplicatedShard.Shared shared,
       LeaderSearch leaders,
       EntryQueue entries,
+      ApplyCost cost,
+      Supplier<Tenants> tenants,
       IntToLongFunction diskPendingBytes) {
+    this.tenants = tenants;
+    this.queue = new RequestQueue(shared.groupCommit(), cost);
     this.diskPendingBytes = diskPendingBytes;
     this.shard = shard;
     this.shared = shared;
@@ -139,8 +142,10 @@ final class GroupCommit {
       bytes += part.bytes();
     }
     List<Attempt> attempts;
+    Tenants current = tenants.get();
     synchronized (this) {
-      BrokerException refusal = refusal(bytes);
+      queue.use(current);
+      BrokerException refusal = refusal(parts.get(0), bytes);
       if (refusal != null) {
         return CompletableFuture.failedFuture(refusal);
       }
@@ -148,50 +153,36 @@ final class GroupCommit {
       attempts = sendWhatMayGo();
     }
     attempts.forEach(this::follow);
-    if (parts.size() == 1) {
-      return parts.get(0).outcome();
-    }
-    return CompletableFuture.allOf(
-            parts.stream().map(Request::outcome).toArray(CompletableFuture[]::new))
-        .thenApply(
-            done -> Outcome.joined(parts.stream().map(part -> part.outcome().join()).toList()));
+    return Request.joined(parts);
   }
 
   private void enqueue(List<Request> requests, boolean inFront) {
-    for (int i = 0; i < requests.size(); i++) {
-      Request request = requests.get(inFront ? requests.size() - 1 - i : i);
-      if (inFront) {
-        queue.addFirst(request);
-      } else {
-        queue.addLast(request);
-      }
-      queuedMessages += request.messages().size();
-      queuedBytes += request.bytes();
-      pendingBytes += request.bytes();
-    }
+    queue.add(requests, inFront);
     tickLater();
   }
 
-  private Request dequeue() {
-    Request request = queue.remove();
-    queuedMessages -= request.messages().size();
-    queuedBytes -= request.bytes();
-    pendingBytes -= request.bytes();
-    return request;
+  private long inFlightBytes() {
+    long bytes = 0;
+    for (Flight flight : flights) {
+      bytes += flight.batch.bytes;
+    }
+    return bytes;
   }
 
-  private @Nullable BrokerException refusal(long bytes) {
+  private @Nullable BrokerException refusal(Request first, long bytes) {
     if (closed) {
       return new BrokerException(
           Reason.SHUTTING_DOWN, "this node is shutting down; retry at another node");
     }
     long limit = Math.min(config.maxPendingBytes(), diskPendingBytes.applyAsLong(range.modulus()));
-    if (pendingBytes > 0 && pendingBytes + bytes > limit) {
+    long pendingBytes = queue.bytes() + inFlightBytes();
+    if (pendingBytes > 0 && !queue.admits(first, inFlightBytes() + bytes, limit)) {
       return new BrokerException(
           Reason.TOO_MANY_PENDING,
           String.format(
               "%s bytes of messages wait for their acknowledgement at this node, the limit is %s"
-                  + " for each shard (groupCommit.maxPendingBytes); retry later",
+                  + " for each shard (groupCommit.maxPendingBytes), and a tenant gets half of what"
+                  + " the others leave; retry later",
               pendingBytes, limit));
     }
     if (queue.isEmpty()
@@ -240,11 +231,7 @@ final class GroupCommit {
       return false;
     }
     if (releasedChildren < children.size()) {
-      List<Request> queued = new ArrayList<>();
-      while (!queue.isEmpty()) {
-        queued.add(dequeue());
-      }
-      enqueue(passOn(queued, true), false);
+      enqueue(passOn(queue.removeWhile(request -> true), true), false);
       children.subList(releasedChildren, children.size()).forEach(child -> child.commit.release());
       releasedChildren = children.size();
     }
@@ -283,16 +270,22 @@ final class GroupCommit {
    * Returns how many shards there must be; 0 if this node knows of the split.
    */
   private int takeBack(Flight refused) {
+    requeue(refused);
+    awaitsChild = releasedChildren == children.size();
+    return awaitsChild ? range.child().number() + 1 : 0;
+  }
+
+  /**
+   * Queues a flight that can never be applied again, with the later flights, which depend on it.
+   */
+  private void requeue(Flight rejected) {
     Flight last;
     do {
       last = flights.removeLast();
-      pendingBytes -= last.batch.bytes;
       enqueue(last.batch.requests, true);
-    } while (last != refused);
+    } while (last != rejected);
     origin = newOrigin();
     nextSequence = 1;
-    awaitsChild = releasedChildren == children.size();
-    return awaitsChild ? range.child().number() + 1 : 0;
   }
 
   // -- sending: under the lock, so that submissions leave in the order of their sequences
@@ -300,7 +293,7 @@ final class GroupCommit {
   private List<Attempt> sendWhatMayGo() {
     if (!isPastSplits()
         || queue.isEmpty()
-        || (flights.isEmpty() && linger.goesOn(queuedMessages, queuedBytes))) {
+        || (flights.isEmpty() && linger.goesOn(queue.messages(), queue.bytes()))) {
       return List.of();
     }
     long now = timer.nanoTime();
@@ -326,9 +319,10 @@ final class GroupCommit {
    * can be much larger than a batch, and the leader keeps those of all nodes in memory.
    */
   private boolean mayFillAnotherFlight() {
-    return queuedBytes >= config.maxBatchBytes()
+    return queue.bytes() >= config.maxBatchBytes()
+        && !flights.getLast().batch.isCostly
         && flights.size() < MAX_FULL_IN_FLIGHT
-        && pendingBytes - queuedBytes < (long) MAX_FULL_IN_FLIGHT * config.maxBatchBytes();
+        && inFlightBytes() < (long) MAX_FULL_IN_FLIGHT * config.maxBatchBytes();
   }
 
   private void sendWaiting() {
@@ -340,35 +334,26 @@ final class GroupCommit {
   }
 
   private Batch takeBatch() {
-    List<Request> requests = new ArrayList<>();
+    RequestQueue.Selection selection = queue.select();
     List<NewMessage> messages = new ArrayList<>();
     List<SingleCommand> commands = new ArrayList<>();
-    int bytes = 0;
-    for (Request next = queue.peek(); next != null; next = queue.peek()) {
-      boolean isSameKind = (next.command() == null) == commands.isEmpty();
-      if (!requests.isEmpty()
-          && (!isSameKind
-              || commands.size() == MAX_BATCH_COMMANDS
-              || bytes + next.bytes() > config.maxBatchBytes()
-              || messages.size() + next.messages().size() > config.maxBatchMessages())) {
-        break;
-      }
-      requests.add(queue.remove());
+    for (Request next : selection.requests) {
       messages.addAll(next.messages());
-      bytes += next.bytes();
       if (next.command() != null) {
         commands.add(next.command());
       }
     }
-    queuedMessages -= messages.size();
-    queuedBytes -= bytes;
     Command command =
         switch (commands.size()) {
           case 0 -> new AppendBatch(messages);
           case 1 -> commands.get(0);
           default -> new CommandBatch(commands);
         };
-    return new Batch(new Submission(origin, nextSequence++, command), requests, bytes);
+    return new Batch(
+        new Submission(origin, nextSequence++, command),
+        selection.requests,
+        selection.bytes,
+        selection.isCostly);
   }
 
   /** Sends a flight if the leader is known; otherwise schedules a retry. */
@@ -412,6 +397,7 @@ final class GroupCommit {
     int shards = 0;
     synchronized (this) {
       boolean isApplied = outcome != null && outcome.isApplied();
+      flight.rejections += outcome != null && !isApplied ? 1 : 0;
       if (!flights.contains(flight) || (!isApplied && attempt.number < flight.attempts)) {
         return; // already answered or given up, or on its way to the next leader
       }
@@ -419,8 +405,7 @@ final class GroupCommit {
       if (isApplied) {
         flights.remove(flight);
         linger.answered(
-            flight.batch.submission.command().messageCount(), queuedMessages, flight.startNanos);
-        pendingBytes -= flight.batch.bytes;
+            flight.batch.submission.command().messageCount(), queue.messages(), flight.startNanos);
         flight.outcome = outcome;
         done = List.of(flight);
         retryMillis = FIRST_RETRY_MILLIS;
@@ -437,17 +422,19 @@ final class GroupCommit {
         }
         attempts = sendWhatMayGo();
       } else if (outcome != null && flight.oldestAtAttempt) {
-        // None is missing before it, so the shard has forgotten the origin: its clock jumped.
-        if (flight.attempts > 1) {
+        // None is missing before it. So it is too costly for one entry, or the shard has forgotten
+        // the origin because its clock jumped.
+        if (flight.attempts > flight.rejections) {
           lost =
               new BrokerException(
                   Reason.TIMED_OUT,
                   "shard " + shard + " no longer knows whether this was applied; retry");
           done = giveUpFlights();
-          attempts = sendWhatMayGo();
         } else {
-          attempts = resendUnderNewOrigin();
+          requeue(flight);
+          queue.shrinkBatches(flight.batch.requests);
         }
+        attempts = sendWhatMayGo();
       } else {
         retryLater();
       }
@@ -462,22 +449,6 @@ final class GroupCommit {
       one.batch.answer(one.outcome, lost);
     }
     attempts.forEach(this::follow);
-  }
-
-  /**
-   * Sends all flights again under a new origin. Only allowed if none can have been applied: the
-   * first was refused at its first attempt, and the others need it.
-   */
-  private List<Attempt> resendUnderNewOrigin() {
-    List<Flight> refused = giveUpFlights();
-    List<Attempt> attempts = new ArrayList<>();
-    for (Flight flight : refused) {
-      pendingBytes += flight.batch.bytes;
-      Flight again = new Flight(flight.batch.named(origin, nextSequence++), timer.nanoTime());
-      flights.add(again);
-      attempt(again, attempts);
-    }
-    return attempts;
   }
 
   private void retryLater() {
@@ -520,16 +491,15 @@ final class GroupCommit {
       long now = timer.nanoTime();
       boolean leaderless = leaders.leaderlessMillis() > shared.leaderlessPatienceMillis();
       reason = leaderless ? leaderless() : timedOut();
+      // A request that has waited long in its tenant's lane must not fail the rest of its flight.
+      Predicate<Request> isOverdue = request -> leaderless || request.deadlineNanos() - now <= 0;
+      flights.forEach(one -> one.batch.requests.stream().filter(isOverdue).forEach(refused::add));
       Flight oldest = flights.peek();
       if (oldest != null
-          && (leaderless || oldest.batch.requests.get(0).deadlineNanos() - now <= 0)) {
+          && (leaderless || now - oldest.startNanos >= config.commitTimeout().toNanos())) {
         givenUp = giveUpFlights();
       }
-      for (Request next = queue.peek();
-          next != null && (leaderless || next.deadlineNanos() - now <= 0);
-          next = queue.peek()) {
-        refused.add(dequeue());
-      }
+      refused.addAll(queue.removeWhile(isOverdue));
       followNewLeader();
       attempts = sendWhatMayGo();
       tickLater();
@@ -562,7 +532,7 @@ final class GroupCommit {
   private List<Flight> giveUpFlights() {
     List<Flight> givenUp = List.copyOf(flights);
     flights.clear();
-    givenUp.forEach(flight -> pendingBytes -= flight.batch.bytes);
+
     origin = newOrigin();
     nextSequence = 1;
     return givenUp;
@@ -585,10 +555,7 @@ final class GroupCommit {
   }
 
   /** Requests that share a submission. */
-  private record Batch(Submission submission, List<Request> requests, int bytes) {
-    Batch named(long origin, long sequence) {
-      return new Batch(new Submission(origin, sequence, submission.command()), requests, bytes);
-    }
+  private record Batch(Submission submission, List<Request> requests, int bytes, boolean isCostly) {
 
     void answer(@Nullable Outcome outcome, @Nullable BrokerException failure) {
       int from = 0;
@@ -596,7 +563,7 @@ final class GroupCommit {
         if (outcome == null) {
           request.outcome().completeExceptionally(failure);
         } else {
-          int count = request.command() == null ? request.messages().size() : 1;
+          int count = request.size();
           request.outcome().complete(outcome.slice(from, count));
           from += count;
         }
@@ -610,6 +577,8 @@ final class GroupCommit {
     boolean underWay;
     boolean oldestAtAttempt;
     int attempts;
+    int rejections; // attempts that are known to have changed nothing
+
     @Nullable String sentTo;
     @Nullable Outcome outcome;
     final long startNanos;

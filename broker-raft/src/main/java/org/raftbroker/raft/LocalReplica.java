@@ -12,6 +12,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.MessageRange;
@@ -19,19 +20,35 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
+import org.raftbroker.time.FairLimiter;
 
 /**
  * Reads this node's replica of a shard and no other: the local store, the messages that moved from
  * it to the archive, and, if the newest state is needed, the leader's commit index.
  */
 final class LocalReplica implements ShardQueries {
+  /** Enough to keep the disk threads busy. */
+  private static final int CONCURRENT_READS = 4;
+
+  /** More than the calls that a node with the default heap keeps open. */
+  private static final int MAX_WAITING_READS = 65_536;
+
   private final int number;
+  private final FairLimiter diskReads;
+  private final Supplier<Tenants> tenants;
   private final ReplicatedLog log;
   private final ShardReader reader;
   private final ReadBarriers barriers;
   private final ReplicatedShard.Shared shared;
 
-  LocalReplica(int number, ReplicatedLog log, ShardReader reader, ReplicatedShard.Shared shared) {
+  LocalReplica(
+      int number,
+      ReplicatedLog log,
+      ShardReader reader,
+      ReplicatedShard.Shared shared,
+      Supplier<Tenants> tenants) {
+    this.tenants = tenants;
+    this.diskReads = new FairLimiter(shared.diskReads(), CONCURRENT_READS, MAX_WAITING_READS);
     this.number = number;
     this.log = log;
     this.reader = reader;
@@ -80,7 +97,7 @@ final class LocalReplica implements ShardQueries {
       return CompletableFuture.failedFuture(refusal);
     }
     return inMemory == null || inMemory.equals(ShardReader.NOT_IN_MEMORY)
-        ? fromDisk(() -> findOnDisk(subject, id))
+        ? fromDisk(subject, () -> findOnDisk(subject, id))
         : CompletableFuture.completedFuture(inMemory);
   }
 
@@ -127,6 +144,7 @@ final class LocalReplica implements ShardQueries {
             found ->
                 found == null
                     ? onDisk(
+                        subject,
                         () -> {
                           throw whyNot(subject, id);
                         })
@@ -166,23 +184,30 @@ final class LocalReplica implements ShardQueries {
     return new BrokerException(Reason.MESSAGE_EXPIRED, which + " has expired");
   }
 
-  private <T extends @Nullable Object> CompletableFuture<T> onDisk(Supplier<T> read) {
-    return fromDisk(() -> CompletableFuture.completedFuture(read.get()));
+  private <T extends @Nullable Object> CompletableFuture<T> onDisk(
+      Subject subject, Supplier<T> read) {
+    return fromDisk(subject, () -> CompletableFuture.completedFuture(read.get()));
   }
 
   /** Runs a read that may continue in the archive. */
   private <T extends @Nullable Object> CompletableFuture<T> fromDisk(
-      Supplier<CompletableFuture<T>> read) {
-    return CompletableFuture.completedFuture(this)
-        .thenComposeAsync(
-            here -> {
+      Subject subject, Supplier<CompletableFuture<T>> read) {
+    return inLane(tenants.get().nameOf(subject), read);
+  }
+
+  private <T extends @Nullable Object> CompletableFuture<T> inLane(
+      String lane, Supplier<CompletableFuture<T>> read) {
+    return diskReads
+        .supply(
+            lane,
+            () -> {
               try {
                 return read.get();
               } catch (StoreException e) {
                 throw stopped(e);
               }
-            },
-            shared.diskReads());
+            })
+        .thenCompose(started -> started);
   }
 
   private static BrokerException stopped(StoreException e) {
@@ -193,7 +218,7 @@ final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, int maxBytes, long knownHead) {
-    return fromDisk(() -> readNow(subject, fromId, maxBytes))
+    return fromDisk(subject, () -> readNow(subject, fromId, maxBytes))
         .thenCompose(
             run ->
                 run.isShortOf(knownHead)
@@ -204,7 +229,7 @@ final class LocalReplica implements ShardQueries {
   private CompletableFuture<MessageRange> caughtUp(
       Subject subject, long fromId, int maxBytes, long knownHead) {
     return readBarrier()
-        .thenCompose(done -> fromDisk(() -> readNow(subject, fromId, maxBytes)))
+        .thenCompose(done -> fromDisk(subject, () -> readNow(subject, fromId, maxBytes)))
         .thenApply(
             run -> {
               if (run.isShortOf(knownHead)) {
@@ -253,12 +278,15 @@ final class LocalReplica implements ShardQueries {
     CompletableFuture<Void> ready =
         upToDate ? readBarrier() : CompletableFuture.completedFuture(null);
     return ready.thenCompose(
-        done -> onDisk(() -> new SubjectBounds(reader.firstId(subject), reader.head(subject))));
+        done ->
+            onDisk(
+                subject, () -> new SubjectBounds(reader.firstId(subject), reader.head(subject))));
   }
 
   @Override
   public CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long timeMillis) {
-    return readBarrier().thenCompose(done -> fromDisk(() -> firstIdNow(subject, timeMillis)));
+    return readBarrier()
+        .thenCompose(done -> fromDisk(subject, () -> firstIdNow(subject, timeMillis)));
   }
 
   /** Searches on the calling thread, in what the replica has applied. */
@@ -283,7 +311,7 @@ final class LocalReplica implements ShardQueries {
 
   @Override
   public CompletableFuture<@Nullable KnownSubject> describe(Subject subject) {
-    return readBarrier().thenCompose(done -> onDisk(() -> described(subject)));
+    return readBarrier().thenCompose(done -> onDisk(subject, () -> described(subject)));
   }
 
   private @Nullable KnownSubject described(Subject subject) {
@@ -294,12 +322,15 @@ final class LocalReplica implements ShardQueries {
   @Override
   public CompletableFuture<List<KnownSubject>> subjects(
       String prefix, String afterName, int limit) {
-    return onDisk(() -> reader.subjects(prefix, afterName, limit));
+    // A page takes far longer than a fetch, so listings have their own lanes.
+    return inLane(
+        "list " + tenants.get().nameOf(Subject.accepted(prefix)),
+        () -> CompletableFuture.completedFuture(reader.subjects(prefix, afterName, limit)));
   }
 
   @Override
   public CompletableFuture<SubjectSettings> readSettings(Subject subject) {
-    return onDisk(() -> reader.limits(subject));
+    return onDisk(subject, () -> reader.limits(subject));
   }
 
   @Override

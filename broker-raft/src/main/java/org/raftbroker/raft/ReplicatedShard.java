@@ -9,14 +9,17 @@ import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.ReplaceClusterMap;
 import org.raftbroker.raft.command.Command.ReserveIds;
@@ -56,6 +59,7 @@ public final class ReplicatedShard implements Shard {
   private final Replica replica;
   private final GroupCommit groupCommit;
   private final EntryQueue entries;
+  private final ApplyCost cost;
   private final LocalReplica local;
   private final OtherReplicas others;
   private final RecentAnswers<Subject, SubjectSettings> settings;
@@ -65,6 +69,7 @@ public final class ReplicatedShard implements Shard {
   // The shards that this node has seen it split into, and their subjects at that time.
   private final List<Child> children = new CopyOnWriteArrayList<>();
   private volatile HashRange range;
+  private volatile Supplier<Tenants> tenants = () -> Tenants.NONE;
 
   private record Child(HashRange range, ReplicatedShard shard) {}
 
@@ -131,10 +136,15 @@ public final class ReplicatedShard implements Shard {
     this.replica = replica;
     this.archive = shared.archive;
     this.leaders = new LeaderSearch(number, log, replica::serves, shared, shared.timer::nanoTime);
-    this.entries = new EntryQueue(number, log, shared);
-    this.groupCommit = new GroupCommit(number, shared, leaders, entries, replica::maxPendingBytes);
     this.range = new HashRange(number, number + 1);
-    this.local = new LocalReplica(number, log, reader, shared);
+    this.cost =
+        new ApplyCost(
+            this::fanOut, () -> range().modulus(), () -> hasLevel(FeatureLevel.ISOLATION));
+    this.entries = new EntryQueue(number, log, shared, cost);
+    this.groupCommit =
+        new GroupCommit(
+            number, shared, leaders, entries, cost, this::tenants, replica::maxPendingBytes);
+    this.local = new LocalReplica(number, log, reader, shared, this::tenants);
     this.others = new OtherReplicas(number, shared);
     this.settings =
         new RecentAnswers<>(
@@ -160,6 +170,34 @@ public final class ReplicatedShard implements Shard {
   void begin(HashRange first, IntConsumer onMoved) {
     range = first;
     groupCommit.begin(first, onMoved);
+  }
+
+  /** Sets the source of the tenants. It is created after the shards, because shard 0 stores it. */
+  public void useTenants(Supplier<Tenants> source) {
+    tenants = source;
+  }
+
+  @Override
+  public Tenants tenants() {
+    return tenants.get();
+  }
+
+  /** Returns whether commands of a feature level may be written. */
+  public boolean hasLevel(int level) {
+    return shared.directory.refusal(level) == null;
+  }
+
+  /** Returns how many subjects from the front of a non-empty list one command may change. */
+  public int subjectsPerEntry(List<Subject> subjects) {
+    return Math.max(1, cost.meter().add(subjects, cost.budget()));
+  }
+
+  private int fanOut(Subject subject) {
+    try {
+      return replica.serves() || log.leads() ? reader.fanOut(subject) : 0;
+    } catch (StoreException e) {
+      return 0; // it has just stopped serving, so the next leader checks the cost
+    }
   }
 
   /** Passes half of its subjects on, once what was sent for them has been answered. */

@@ -1,5 +1,6 @@
 package org.raftbroker.raft;
 
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -8,6 +9,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.SubjectCommand;
 import org.raftbroker.storage.Outcome;
@@ -45,23 +48,83 @@ record Request(
     Request leaving = part(moves::get);
     kept.add(staying);
     moved.add(leaving);
+    completeWith(
+        staying.outcome.thenCombine(
+            leaving.outcome, (first, second) -> Outcome.merged(first, second, moves)));
+  }
+
+  /** Returns the number of IDs in its outcome. */
+  int size() {
+    return command == null ? messages.size() : 1;
+  }
+
+  List<Subject> subjects() {
+    if (command != null) {
+      return ApplyCost.subjects(command);
+    }
+    return messages.size() == 1
+        ? List.of(messages.get(0).subject())
+        : messages.stream().map(NewMessage::subject).toList();
+  }
+
+  /** Returns the name of the tenant that owns its first subject. */
+  String tenant(Tenants tenants) {
+    if (command instanceof SubjectCommand one) {
+      return tenants.nameOf(one.subject());
+    }
+    return messages.isEmpty() ? "" : tenants.nameOf(messages.get(0).subject());
+  }
+
+  /**
+   * Returns consecutive parts, whose outcomes complete this request.
+   *
+   * @param startsPart whether the message at a position, from 1 on, starts a new part
+   */
+  List<Request> split(IntPredicate startsPart) {
+    List<Request> parts = new ArrayList<>();
+    int from = 0;
+    for (int i = 1; i < messages.size(); i++) {
+      if (startsPart.test(i)) {
+        parts.add(part(messages.subList(from, i)));
+        from = i;
+      }
+    }
+    if (parts.isEmpty()) {
+      return List.of(this);
+    }
+    parts.add(part(messages.subList(from, messages.size())));
+    completeWith(joined(parts));
+    return parts;
+  }
+
+  /** Returns the outcomes of consecutive parts as one. */
+  static CompletableFuture<Outcome> joined(List<Request> parts) {
+    return parts.size() == 1
+        ? parts.get(0).outcome
+        : CompletableFuture.allOf(
+                parts.stream().map(Request::outcome).toArray(CompletableFuture[]::new))
+            .thenApply(
+                done -> Outcome.joined(parts.stream().map(part -> part.outcome.join()).toList()));
+  }
+
+  private void completeWith(CompletableFuture<Outcome> source) {
     var unused =
-        staying
-            .outcome
-            .thenCombine(leaving.outcome, (first, second) -> Outcome.merged(first, second, moves))
-            .whenComplete(
-                (merged, failure) -> {
-                  if (failure == null) {
-                    outcome.complete(merged);
-                  } else {
-                    outcome.completeExceptionally(failure);
-                  }
-                });
+        source.whenComplete(
+            (result, failure) -> {
+              if (failure == null) {
+                outcome.complete(result);
+              } else {
+                outcome.completeExceptionally(failure);
+              }
+            });
   }
 
   private Request part(IntPredicate positions) {
-    List<NewMessage> some =
-        IntStream.range(0, messages.size()).filter(positions).mapToObj(messages::get).toList();
+    return part(
+        IntStream.range(0, messages.size()).filter(positions).mapToObj(messages::get).toList());
+  }
+
+  private Request part(List<NewMessage> some) {
     return new Request(some, null, some.stream().mapToInt(NewMessage::weight).sum(), deadlineNanos);
   }
 }

@@ -8,6 +8,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.PurgeSubject;
@@ -32,6 +33,11 @@ import org.raftbroker.storage.StoreException;
 public interface Shard extends ShardQueries {
   /** Returns the shard's number, from 0 to the number of shards - 1. */
   int number();
+
+  /** Returns the tenants that share its resources. */
+  default Tenants tenants() {
+    return Tenants.NONE;
+  }
 
   /**
    * Publishes messages that all belong to this shard, or did before a split. Their ids rise in list

@@ -17,6 +17,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -28,6 +29,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
 import org.raftbroker.raft.command.Command.ReserveIds;
@@ -45,6 +47,13 @@ class GroupCommitTest {
       (member, shard, submissions) -> CompletableFuture.failedFuture(new IllegalStateException());
   private static final GroupCommitConfig PATIENT =
       new GroupCommitConfig(64 * 1024, 64, 1 << 20, Duration.ofSeconds(30));
+
+  private static final ApplyCost NO_GROUPS = new ApplyCost(subject -> 0, () -> 1, () -> true);
+  private static final ApplyCost MANY_GROUPS =
+      new ApplyCost(subject -> subject.name().startsWith("acme.") ? 1_001 : 0, () -> 1, () -> true);
+  private static final Tenants ACME = new Tenants(Map.of("acme.", "acme"));
+
+  private Tenants tenants = Tenants.NONE;
 
   @TempDir Path directory;
   private final ScheduledExecutorService timer = Executors.newScheduledThreadPool(2);
@@ -122,7 +131,10 @@ class GroupCommitTest {
       log.goDeaf();
       EntryQueue entries =
           new EntryQueue(
-              0, log, SharedParts.of("n1", PATIENT, NOBODY, shard -> List.of(), timer, 5_000));
+              0,
+              log,
+              SharedParts.of("n1", PATIENT, NOBODY, shard -> List.of(), timer, 5_000),
+              NO_GROUPS);
       Submission any = new Submission(Submission.NO_ORIGIN, 0, new ReserveIds(ORDERS, 1));
       var unusedOwn = entries.add(any).exceptionallyCompose(deposed -> entries.add(any));
       var unusedForwarded = entries.add(any);
@@ -130,6 +142,72 @@ class GroupCommitTest {
       log.hearAgain();
 
       assertThat(log.entrySizes).containsExactly(1, 2);
+    }
+  }
+
+  /** One batch to subjects with many groups made an entry that no replica could apply. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void splitsACostlyBatchAndServesOtherTenantsInBetween(boolean senderKnowsGroups)
+      throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      tenants = ACME;
+      log.goDeaf();
+      GroupCommit commit =
+          groupCommit("n1", log, PATIENT, senderKnowsGroups ? MANY_GROUPS : NO_GROUPS, MANY_GROUPS);
+      CompletableFuture<Outcome> costly =
+          commit.publish(
+              IntStream.range(0, 2_000).mapToObj(i -> message("acme." + i % 100, 0)).toList());
+      CompletableFuture<Outcome> other = commit.publish(List.of(message("a")));
+
+      log.hearAgain();
+
+      assertThat(other.get(30, TimeUnit.SECONDS).id(0)).isOne();
+      Outcome outcome = costly.get(30, TimeUnit.SECONDS);
+      for (int i = 0; i < 2_000; i++) {
+        assertThat(outcome.id(i)).isEqualTo(1 + i / 100);
+      }
+      assertThat(log.appliedSubjects).allMatch(entry -> entry.size() <= 17);
+      assertThat(log.appliedSubjects.stream().flatMap(List::stream).limit(100)).contains(ORDERS);
+    }
+  }
+
+  @Test
+  void oneTenantsBacklogLeavesRoomForOthers() throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      tenants = ACME;
+      log.goDeaf();
+      GroupCommit commit = groupCommit("n1", log, PATIENT);
+
+      for (int i = 0; i < 200; i++) {
+        var unused = commit.publish(List.of(message("acme.a", 10_000)));
+      }
+
+      assertRefused(commit.publish(List.of(message("acme.a", 10_000))), Reason.TOO_MANY_PENDING);
+      assertThat(commit.publish(List.of(message("other", 200_000)))).isNotDone();
+    }
+  }
+
+  @Test
+  void keepsASubjectsOrderWhileItsTenantChanges() throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      log.goDeaf();
+      GroupCommit commit = groupCommit("n1", log, PATIENT);
+      List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
+      for (int i = 0; i < 300; i++) {
+        tenants = i / 50 % 2 == 0 ? Tenants.NONE : ACME;
+        outcomes.add(commit.publish(List.of(message("other", 0), message("acme.a", 0))));
+      }
+
+      log.hearAgain();
+
+      for (int i = 0; i < 300; i++) {
+        Outcome outcome = outcomes.get(i).get(30, TimeUnit.SECONDS);
+        assertThat(List.of(outcome.id(0), outcome.id(1))).containsOnly(i + 1L);
+      }
     }
   }
 
@@ -195,13 +273,24 @@ class GroupCommitTest {
   }
 
   private GroupCommit groupCommit(String self, UnreliableLog log, GroupCommitConfig config) {
+    return groupCommit(self, log, config, NO_GROUPS, NO_GROUPS);
+  }
+
+  private GroupCommit groupCommit(
+      String self,
+      UnreliableLog log,
+      GroupCommitConfig config,
+      ApplyCost atSender,
+      ApplyCost atLeader) {
     ReplicatedShard.Shared shared =
         SharedParts.of(self, config, NOBODY, shard -> List.of(), timer, 5_000);
     return new GroupCommit(
         0,
         shared,
         new LeaderSearch(0, log, () -> true, shared, System::nanoTime),
-        new EntryQueue(0, log, shared),
+        new EntryQueue(0, log, shared, atLeader),
+        atSender,
+        () -> tenants,
         shards -> Long.MAX_VALUE);
   }
 
@@ -225,6 +314,11 @@ class GroupCommitTest {
             BrokerException.class, e -> assertThat(e.reason()).isEqualTo(reason));
   }
 
+  private static NewMessage message(String subject, int bytes) {
+    return new NewMessage(
+        new Subject(subject), ByteString.copyFrom(new byte[bytes]), 0, Map.of(), null);
+  }
+
   private static NewMessage message(String body) {
     return new NewMessage(ORDERS, ByteString.copyFromUtf8(body), 0, Map.of(), null);
   }
@@ -241,6 +335,7 @@ class GroupCommitTest {
     private final List<CompletableFuture<List<Outcome>>> unheard = new ArrayList<>();
     final List<Integer> entrySizes = new ArrayList<>();
     int failures;
+    final List<List<Subject>> appliedSubjects = new ArrayList<>();
 
     UnreliableLog(RocksShardStore store, long seed) {
       this.store = store;
@@ -301,6 +396,8 @@ class GroupCommitTest {
           CommandCodec.fromProto(CommandCodec.toProto(submissions).getSubmissionsList());
       Applied applied = Applier.apply(store.view(), new Entry(1, ++lastIndex, 1_000, decoded));
       store.write(applied.changes());
+      appliedSubjects.add(
+          applied.changes().messages().stream().map(StoredMessage::subject).toList());
       return applied.outcomes();
     }
 

@@ -217,7 +217,10 @@ public final class BrokerNode {
     controlPlane =
         new ControlPlane(
             config, version, map, ratis, peers, membership, sharedStorage, clock, applied);
-    security = new Security(config.security(), own, controlPlane.editor(), ratis.shards(), clock);
+    security =
+        new Security(config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock);
+    ratis.shards().watch(shard -> shard.useTenants(() -> security.policy.get().tenants()));
+    dispatchers.useDeadLetterQuota(security.quotas::storeDeadLetter);
     PeerBroadcast broadcast = new PeerBroadcast(delivery, patterns, peers, clock);
     peerService =
         new PeerService(

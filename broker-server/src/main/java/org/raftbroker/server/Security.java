@@ -1,11 +1,13 @@
 package org.raftbroker.server;
 
+import java.util.Map;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.queue.Groups;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Access;
@@ -40,15 +42,18 @@ final class Security {
 
   private final @Nullable NodeCertificates certificates;
   private final Shards shards;
+  private final Groups groups;
 
   Security(
       SecurityConfig config,
       NodeCredentials own,
       MapEditor editor,
       Shards shards,
+      Groups groups,
       InstantSource clock) {
     this.certificates = own.certificates();
     this.shards = shards;
+    this.groups = groups;
     this.policy = new CurrentPolicy(editor);
     this.access =
         new Access(certificates != null, policy, new Tokens(config.issuers(), clock), clock);
@@ -83,8 +88,9 @@ final class Security {
   }
 
   private void count() throws InterruptedException, ExecutionException {
-    long begin = System.nanoTime();
-    quotas.count(shards);
+    // Not part of the measured time, because it may wait for an election.
+Map<String, Long> deadLetterBytes = groups.deadLetterBytes(quotas.limitedPrefixes()).get();
+long begin = System.nanoTime(); quotas.count(shards, deadLetterBytes);
     TimeUnit.NANOSECONDS.sleep(COUNT_PAUSE_FACTOR * (System.nanoTime() - begin));
   }
 

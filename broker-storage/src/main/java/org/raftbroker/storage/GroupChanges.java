@@ -15,6 +15,7 @@ import org.raftbroker.proto.log.LogDeadLetter;
  * What one log entry changes in groups. In the maps, empty values are rows to delete.
  *
  * @param reasons why the last attempt of an unsettled message failed
+ * @param deletedReasons deleted before {@code reasons} are written
  * @param resent in the order in which they must be written
  * @param workers the generation of each worker that may hold leases
  * @param endedEpochs epochs whose rows are deleted, including those that this entry changed
@@ -26,6 +27,7 @@ public record GroupChanges(
     Map<CursorKey, Cursor> cursors,
     Map<CursorKey, Optional<Pending>> pending,
     Map<ReasonKey, Optional<String>> reasons,
+    List<ReasonRange> deletedReasons,
     Map<DeadLetterKey, Optional<LogDeadLetter>> deadLetters,
     List<Resent> resent,
     Map<WorkerKey, Optional<Long>> workers,
@@ -35,12 +37,14 @@ public record GroupChanges(
 
   public static final GroupChanges NONE =
       new GroupChanges(
-          Map.of(), Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(),
-          List.of(), List.of());
+          Map.of(), Map.of(), Map.of(), Map.of(), List.of(), Map.of(), List.of(), Map.of(),
+          List.of(), List.of(), List.of());
 
   public record CursorKey(long epoch, Subject subject) {}
 
   public record ReasonKey(long epoch, Subject subject, long id) {}
+
+  public record ReasonRange(long epoch, Subject subject, long fromId, long toId) {}
 
   public record DeadLetterKey(long groupId, Subject subject, long id) {}
 

@@ -182,6 +182,18 @@ public interface ShardReader extends GroupView {
   /** Returns dead letters without bodies and headers, by subject and id, after the given ones. */
   List<LogDeadLetter> deadLetters(Group group, String afterSubject, long afterId, int limit);
 
+  /**
+   * Returns the bytes of the dead letters, including unsettled resent ones, whose subjects start
+   * with a prefix. Beyond the first 16 MiB, it estimates their size on disk.
+   */
+  long deadLetterBytes(String prefix);
+
+  /**
+   * Returns the number of group patterns that match a subject, plus a fraction of those that must
+   * be compared to find them. Never touches the disk.
+   */
+  int fanOut(Subject subject);
+
   /** Returns the position after the last applied entry. Never touches the disk. */
   JournalPosition journalEnd();
 

@@ -10,9 +10,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.admin.ApiKey;
@@ -26,7 +29,9 @@ public final class Policy {
   private final AccessPolicy stored;
   private final Map<ByteString, Principal> principalByKeyHash = new HashMap<>();
   private final Map<String, List<Grant>> grantsByName = new HashMap<>();
-  private final NavigableMap<String, Tenant> tenantByPrefix = new TreeMap<>();
+  private final Map<String, Tenant> tenantByPrefix = new HashMap<>();
+
+  private final Tenants tenants;
 
   private record Grant(Action action, SubjectPattern subjects) {}
 
@@ -47,6 +52,26 @@ public final class Policy {
     for (Tenant tenant : stored.getTenantsList()) {
       prefixes(tenant).forEach(prefix -> tenantByPrefix.put(prefix, tenant));
     }
+    tenants = withImplicitTenants();
+  }
+
+  /** Adds a tenant for each prefix that permissions name outside the declared tenants. */
+  private Tenants withImplicitTenants() {
+    NavigableMap<String, String> names = new TreeMap<>();
+    tenantByPrefix.forEach((prefix, tenant) -> names.put(prefix, tenant.getName()));
+    Stream<String> granted =
+        stored.getPermissionsList().stream()
+            .map(permission -> SubjectPattern.accepted(permission.getSubjects()).prefix())
+            .filter(prefix -> prefix.endsWith(".") && !overlaps(names, prefix));
+    SubjectPattern.separate(granted).forEach(prefix -> names.put(prefix, prefix + ">"));
+    return new Tenants(names);
+  }
+
+  private static boolean overlaps(NavigableMap<String, String> prefixes, String prefix) {
+    String before = prefixes.floorKey(prefix);
+    String after = prefixes.ceilingKey(prefix);
+    return (before != null && prefix.startsWith(before))
+        || (after != null && after.startsWith(prefix));
   }
 
   /** Decodes the policy of a cluster map. */
@@ -122,10 +147,28 @@ public final class Policy {
 
   /** Returns the tenant of a subject; null if it has none. */
   public @Nullable Tenant tenantOf(Subject subject) {
-    // No prefix begins with another, so only the nearest one can match.
-    Map.Entry<String, Tenant> nearest = tenantByPrefix.floorEntry(subject.name());
-    return nearest != null && subject.name().startsWith(nearest.getKey())
-        ? nearest.getValue()
-        : null;
+    return tenantByPrefix.get(tenants.prefixOf(subject));
+  }
+
+  /** Returns the declared tenants, and the implicit ones that follow from permissions. */
+  public Tenants tenants() {
+    return tenants;
+  }
+
+  /**
+   * Returns the share against which a new group or retention policy counts: the tenants of its
+   * patterns, and everything else that the principal administers, unless that is the whole cluster.
+   */
+  public Share shareOf(Principal who, List<SubjectPattern> patterns) {
+    Stream<SubjectPattern> ofTenants =
+        patterns.stream()
+            .flatMap(pattern -> Stream.ofNullable(tenantOf(Subject.accepted(pattern.prefix()))))
+            .flatMap(tenant -> tenant.getSubjectsList().stream())
+            .map(SubjectPattern::accepted);
+    Stream<SubjectPattern> administered =
+        allows(who, Action.ADMINISTER, SubjectPattern.ALL)
+            ? Stream.empty()
+            : visibleTo(who).stream().filter(pattern -> allows(who, Action.ADMINISTER, pattern));
+    return new Share(Stream.concat(ofTenants, administered).distinct().toList());
   }
 }

@@ -1,20 +1,24 @@
 package org.raftbroker.engine.queue;
 
+import org.raftbroker.time.FairLimiter;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
 
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -31,7 +35,9 @@ import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.SettleRequest;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.DeadLetter;
@@ -49,6 +55,7 @@ import org.raftbroker.proto.peer.GroupResponse;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.proto.peer.ListGroupsQuery;
 import org.raftbroker.proto.peer.PageQuery;
+import org.raftbroker.proto.peer.PrefixQuery;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
@@ -59,7 +66,7 @@ import org.raftbroker.time.BackgroundTask;
  * dies in between, the leader of each shard repairs its copy. Any thread; nothing blocks. Futures
  * fail with a {@link BrokerException}.
  */
-public record Groups(Leaders leaders, InstantSource clock) {
+public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings) {
 
   /** The shard that says which groups exist. */
   static final int SHARD = 0;
@@ -67,6 +74,18 @@ public record Groups(Leaders leaders, InstantSource clock) {
   private static final int MAX_ATTEMPTS = 20;
   private static final int REPAIR_PAGE = 1_000;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
+
+  /** A listing holds pages of several shards in memory, about a megabyte each. */
+  private static final int CONCURRENT_LISTINGS = 2;
+
+  private static final int MAX_WAITING_LISTINGS = 1_024;
+
+  public Groups(Leaders leaders, InstantSource clock) {
+    this(
+        leaders,
+        clock,
+        new FairLimiter(leaders.scheduler(), CONCURRENT_LISTINGS, MAX_WAITING_LISTINGS));
+  }
 
   /** Returns a group as shard 0 has it; fails with {@link Reason#GROUP_NOT_FOUND}. */
   public CompletableFuture<Group> get(String name) {
@@ -81,7 +100,8 @@ public record Groups(Leaders leaders, InstantSource clock) {
   }
 
   /** Creates a group with checked settings, unless one with the same subjects and order exists. */
-  public CompletableFuture<Void> create(String name, GroupSettings settings, GroupStart start) {
+  public CompletableFuture<Void> create(
+      String name, GroupSettings settings, GroupStart start, Share share) {
     long id = newIdentity();
     Group created =
         new Group(
@@ -95,6 +115,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
             Progress.NONE);
     return change(
         name,
+        share,
         MAX_ATTEMPTS,
         found -> {
           // A program that starts again must not undo what an operator has changed, or fail on it.
@@ -134,6 +155,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
   private CompletableFuture<Void> change(Group group, Function<Group, Optional<Group>> change) {
     return change(
         group.name(),
+        Share.UNLIMITED,
         MAX_ATTEMPTS,
         found ->
             change.apply(
@@ -143,12 +165,14 @@ public record Groups(Leaders leaders, InstantSource clock) {
   }
 
   private CompletableFuture<Void> change(
-      String name, int attempts, UnaryOperator<Optional<Group>> change) {
+      String name, Share share, int attempts, UnaryOperator<Optional<Group>> change) {
     return find(SHARD, name)
-        .thenCompose(before -> replace(SHARD, name, before, change.apply(before)))
+        .thenCompose(before -> replace(SHARD, name, before, change.apply(before), share))
         .thenCompose(
             done ->
-                done ? copyToAll(name) : again(attempts, () -> change(name, attempts - 1, change)));
+                done
+                    ? copyToAll(name)
+                    : again(attempts, () -> change(name, share, attempts - 1, change)));
   }
 
   private CompletableFuture<Void> copyToAll(String name) {
@@ -162,7 +186,9 @@ public record Groups(Leaders leaders, InstantSource clock) {
   private CompletableFuture<Void> copy(int shard, String name, int attempts) {
     return find(shard, name)
         .thenCompose(
-            copy -> find(SHARD, name).thenCompose(original -> replace(shard, name, copy, original)))
+            copy ->
+                find(SHARD, name)
+                    .thenCompose(original -> replace(shard, name, copy, original, Share.UNLIMITED)))
         .thenCompose(
             done ->
                 done
@@ -172,7 +198,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Returns false if another change came first. */
   private CompletableFuture<Boolean> replace(
-      int shard, String name, Optional<Group> before, Optional<Group> after) {
+      int shard, String name, Optional<Group> before, Optional<Group> after, Share share) {
     long revision = Group.revisionOf(before.orElse(null));
     if (revision == Group.revisionOf(after.orElse(null))) {
       return completedFuture(true);
@@ -181,6 +207,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
         .ask(
             shard,
             GroupRequest.newBuilder()
+                .addAllShare(share.patterns().stream().map(SubjectPattern::toString).toList())
                 .setReplace(
                     CommandCodec.toProto(new ReplaceGroup(name, revision, after.orElse(null)))))
         .thenApply(GroupResponse::getApplied);
@@ -277,29 +304,48 @@ public record Groups(Leaders leaders, InstantSource clock) {
                     .orElseThrow(() -> Refusals.groupNotFound(name)));
   }
 
-  /** Describes groups by name. */
-  public CompletableFuture<List<GroupDescription>> list(String afterName, int limit) {
-    return askAll(() -> listRequest(afterName, limit)).thenApply(Groups::descriptions);
+  /** Describes groups by name. Concurrent callers take turns. */
+  public CompletableFuture<List<GroupDescription>> list(
+      String caller, String afterName, int limit) {
+    return listing(
+        "caller " + caller,
+        layout -> {
+          Map<Long, GroupDescription.Builder> sums = new LinkedHashMap<>();
+          return askInTurn(
+                  layout,
+                  listRequest(afterName, limit),
+                  (shard, response) -> addDescriptions(sums, shard, response))
+              .thenApply(
+                  done -> sums.values().stream().map(GroupDescription.Builder::build).toList());
+        });
   }
 
   private static List<GroupDescription> descriptions(List<GroupResponse> answers) {
-    Map<Long, List<GroupState>> partsById =
-        answers.stream()
-            .flatMap(answer -> answer.getGroupsList().stream())
-            .collect(Collectors.groupingBy(state -> state.getGroup().getId()));
-    return groupsIn(answers.get(SHARD))
-        .map(group -> description(group, Objects.requireNonNull(partsById.get(group.id()))))
-        .toList();
+    Map<Long, GroupDescription.Builder> sums = new LinkedHashMap<>();
+    for (int shard = 0; shard < answers.size(); shard++) {
+      addDescriptions(sums, shard, answers.get(shard));
+    }
+    return sums.values().stream().map(GroupDescription.Builder::build).toList();
   }
 
-  private static GroupDescription description(Group group, List<GroupState> parts) {
-    GroupDescription.Builder sum =
-        GroupDescription.newBuilder()
-            .setName(group.name())
-            .setSettings(GroupFormat.toApi(group.settings()))
-            .setCreatedAtMillis(group.createdAtMillis());
-    for (GroupState part : parts) {
-      Progress progress = Group.of(part.getGroup()).progress();
+  /** Adds a shard's counts to the descriptions by group ID. Shard 0 must come first. */
+  private static void addDescriptions(
+      Map<Long, GroupDescription.Builder> sums, int shard, GroupResponse response) {
+    for (GroupState part : response.getGroupsList()) {
+      Group group = Group.of(part.getGroup());
+      if (shard == SHARD) {
+        sums.put(
+            group.id(),
+            GroupDescription.newBuilder()
+                .setName(group.name())
+                .setSettings(GroupFormat.toApi(group.settings()))
+                .setCreatedAtMillis(group.createdAtMillis()));
+      }
+      GroupDescription.Builder sum = sums.get(group.id());
+      if (sum == null) {
+        continue;
+      }
+      Progress progress = group.progress();
       if (part.getOldest().getAgeMillis() > sum.getOldestAgeMillis()) {
         sum.setOldestAgeMillis(part.getOldest().getAgeMillis())
             .setOldestSubject(part.getOldest().getSubject());
@@ -313,7 +359,6 @@ public record Groups(Leaders leaders, InstantSource clock) {
           .setInFlight(sum.getInFlight() + part.getInFlight())
           .setWorkers(Math.max(sum.getWorkers(), part.getWorkers()));
     }
-    return sum.build();
   }
 
   /** Settles valid settlements, and returns their statuses in the same order. */
@@ -361,27 +406,86 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Returns dead letters without their content, by the UTF-8 bytes of their subjects and by id. */
   public CompletableFuture<List<DeadLetter>> deadLetters(Group group, SubjectId after, int limit) {
-    return askAll(() -> about(group).setDeadLetters(page(after, limit)))
+    return mergedPage(
+        group,
+        about(group).setDeadLetters(page(after, limit)),
+        response -> response.getDeadLettersList().stream().map(GroupFormat::toApi).toList(),
+        bySubjectAndId(DeadLetter::getSubjectBytes, DeadLetter::getId),
+        limit);
+  }
+
+  /** Returns the bytes of dead letters in all shards, per subject prefix. */
+  public CompletableFuture<Map<String, Long>> deadLetterBytes(List<String> prefixes) { if (prefixes.isEmpty()) { return completedFuture(Map.of()); }
+    return askAll(
+            () ->
+                GroupRequest.newBuilder()
+                    .setDeadLetterBytes(PrefixQuery.newBuilder().addAllPrefixes(prefixes)))
         .thenApply(
-            answers ->
-                answers.stream()
-                    .flatMap(answer -> answer.getDeadLettersList().stream())
-                    .map(GroupFormat::toApi)
-                    .sorted(bySubjectAndId(DeadLetter::getSubjectBytes, DeadLetter::getId))
-                    .limit(limit)
-                    .toList());
+            responses ->
+                responses.stream()
+                    .flatMap(response -> response.getDeadLetterBytesMap().entrySet().stream())
+                    .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, Long::sum)))
+        // A leader that runs version 1.1 does not count them.
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.reasonOf(failure) == Reason.MALFORMED_REQUEST
+                    ? completedFuture(Map.of())
+                    : failedFuture(failure));
   }
 
   /** Returns the messages that have failed, in the order of {@link #deadLetters}. */
   public CompletableFuture<List<Retry>> retries(Group group, SubjectId after, int limit) {
-    return askAll(() -> about(group).setRetries(page(after, limit)))
-        .thenApply(
-            answers ->
-                answers.stream()
-                    .flatMap(answer -> answer.getRetriesList().stream())
-                    .sorted(bySubjectAndId(Retry::getSubjectBytes, Retry::getId))
-                    .limit(limit)
-                    .toList());
+    return mergedPage(
+        group,
+        about(group).setRetries(page(after, limit)),
+        GroupResponse::getRetriesList,
+        bySubjectAndId(Retry::getSubjectBytes, Retry::getId),
+        limit);
+  }
+
+  /** Returns the first items of all shards, with at most two pages in memory. */
+  private <T> CompletableFuture<List<T>> mergedPage(
+      Group group,
+      GroupRequest.Builder request,
+      Function<GroupResponse, List<T>> items,
+      Comparator<T> order,
+      int limit) {
+    return listing(
+        tenantOf(group),
+        layout -> {
+          List<T> page = new ArrayList<>();
+          return askInTurn(
+                  layout,
+                  request,
+                  (shard, response) -> {
+                    page.addAll(items.apply(response));
+                    page.sort(order);
+                    page.subList(Math.min(limit, page.size()), page.size()).clear();
+                  })
+              .thenApply(done -> page);
+        });
+  }
+
+  private <T> CompletableFuture<T> listing(
+      String lane, Function<Layout, CompletableFuture<T>> read) {
+    return listings.compose(lane, () -> leaders.shards().withLayout(read));
+  }
+
+  private String tenantOf(Group group) {
+    return group.tenant(leaders.shards().get(SHARD).tenants());
+  }
+
+  /** Asks one shard after the other, so that memory does not grow with the number of shards. */
+  private CompletableFuture<Void> askInTurn(
+      Layout layout, GroupRequest.Builder request, BiConsumer<Integer, GroupResponse> consumer) {
+    CompletableFuture<Void> all = completedFuture(null);
+    for (int i = 0; i < layout.count(); i++) {
+      int shard = i;
+      all =
+          all.thenCompose(done -> leaders.ask(shard, layout, request))
+              .thenAccept(response -> consumer.accept(shard, response));
+    }
+    return all;
   }
 
   private static PageQuery.Builder page(SubjectId after, int limit) {
@@ -396,7 +500,7 @@ public record Groups(Leaders leaders, InstantSource clock) {
 
   /** Describes a group's workers by name, each with what it holds in all shards. */
   public CompletableFuture<List<WorkerDescription>> workers(Group group, int limit) {
-    return askAll(() -> about(group).setWorkers(true))
+    return listing(tenantOf(group), layout -> askAll(() -> about(group).setWorkers(true), layout))
         .thenApply(
             answers ->
                 answers.stream()

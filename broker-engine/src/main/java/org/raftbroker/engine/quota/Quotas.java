@@ -5,9 +5,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -81,19 +83,33 @@ public final class Quotas {
     return usage::unsubscribe;
   }
 
-  private Usage usage(Tenant tenant) {
+  /** Counts a new dead letter; returns false if the tenant's dead letters have filled its quota. */
+  public boolean storeDeadLetter(Subject subject, int bytes) {
+    Tenant tenant = policy.get().tenantOf(subject);
+    return tenant == null || usage(tenant).storeDeadLetter(tenant, bytes);
+  }
+
+  /** Returns the subject prefixes of the tenants that have a quota of stored bytes. */
+public List<String> limitedPrefixes() { return policy.get().stored().getTenantsList().stream().filter(tenant -> tenant.getMaxStoredBytes() > 0).flatMap(tenant -> Policy.prefixes(tenant).stream()).toList(); }
+
+private Usage usage(Tenant tenant) {
     return usageByTenant.computeIfAbsent(tenant.getName(), name -> new Usage(nanos));
   }
 
   /**
    * Counts the subjects and bytes of the tenants that have a quota for them; fails if a shard does
    * not answer.
+   *
+   * @param deadLetterBytes for each of the {@link #limitedPrefixes}
    */
-  public void count(Shards shards) throws InterruptedException, ExecutionException {
+  public void count(
+      Shards shards, Map<String, Long> deadLetterBytes)
+      throws InterruptedException, ExecutionException {
     List<Tenant> tenants = policy.get().stored().getTenantsList();
     usageByTenant
         .keySet()
         .retainAll(tenants.stream().map(Tenant::getName).collect(Collectors.toSet()));
+    
     for (Tenant tenant : tenants) {
       Set<Subject> subjects = new HashSet<>();
       long bytes = 0;
@@ -111,7 +127,13 @@ public final class Quotas {
         }
       }
       if (shards.layout().equals(layout)) { // otherwise subjects may have moved past the count
-        usage(tenant).counted(subjects, bytes);
+        usage(tenant)
+            .counted(
+                subjects,
+                bytes,
+                Policy.prefixes(tenant).stream()
+                    .mapToLong(prefix -> deadLetterBytes.getOrDefault(prefix, 0L))
+                    .sum());
       }
     }
   }

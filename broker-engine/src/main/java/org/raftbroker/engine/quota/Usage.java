@@ -25,6 +25,8 @@ final class Usage {
   private final Rate bytes;
   private int subscriptions;
   private long storedBytes;
+  private long deadLetterBytes; // part of storedBytes
+
   private Set<Subject> subjects = new HashSet<>();
 
   // Admitted since the last count, so the next count may miss them.
@@ -56,7 +58,11 @@ final class Usage {
   synchronized void store(Tenant tenant, Subject subject, int size) {
     if (tenant.getMaxStoredBytes() > 0 && storedBytes >= tenant.getMaxStoredBytes()) {
       throw exceeded(
-          tenant, tenant.getMaxStoredBytes(), "stored bytes", "purge messages", FULL_RETRY_MILLIS);
+          tenant,
+          tenant.getMaxStoredBytes(),
+          "stored bytes",
+          "purge messages, drop dead letters",
+          FULL_RETRY_MILLIS);
     }
     if (tenant.getMaxSubjects() > 0 && !subjects.contains(subject)) {
       if (subjects.size() >= tenant.getMaxSubjects()) {
@@ -69,12 +75,23 @@ final class Usage {
     storedBytes += size;
   }
 
+  /** Messages do not count here: a full queue must be able to drain past a poison message. */
+  synchronized boolean storeDeadLetter(Tenant tenant, int size) {
+    if (tenant.getMaxStoredBytes() > 0 && deadLetterBytes >= tenant.getMaxStoredBytes()) {
+      return false;
+    }
+    deadLetterBytes += size;
+    storedBytes += size;
+    return true;
+  }
+
   /** Replaces the estimate with what the shards have. Keeps the set. */
-  synchronized void counted(Set<Subject> existing, long existingBytes) {
+  synchronized void counted(Set<Subject> existing, long messageBytes, long letterBytes) {
     existing.addAll(newSubjects);
     newSubjects.clear();
     subjects = existing;
-    storedBytes = existingBytes;
+    storedBytes = messageBytes + letterBytes;
+    deadLetterBytes = letterBytes;
   }
 
   synchronized void subscribe(Tenant tenant) {

@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Share;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.SetRetentionResponse;
 import org.raftbroker.proto.peer.GroupRequest;
@@ -50,7 +51,7 @@ public record RetentionPolicies(
   }
 
   /** Sets a checked policy; fails with {@link Reason#RETENTION_INVALID} if there are too many. */
-  public CompletableFuture<Void> set(RetentionPolicy policy) {
+  public CompletableFuture<Void> set(RetentionPolicy policy, Share share) {
     return change(
         MAX_ATTEMPTS,
         before -> {
@@ -60,6 +61,15 @@ public record RetentionPolicies(
                 Reason.RETENTION_INVALID,
                 "the cluster has %s retention policies, which is the limit; delete one, or use wider patterns"
                     .formatted(Retention.MAX_POLICIES));
+          }
+          long used =
+              before.policies().stream().filter(one -> share.contains(one.subjects())).count();
+          int free = Retention.MAX_POLICIES - before.policies().size();
+          if (after.policies().size() > before.policies().size() && Share.isExhausted(used, free)) {
+            throw new BrokerException(
+                Reason.RETENTION_INVALID,
+                "the owner of \"%s\" has %s retention policies, which is its share of the cluster's %s; delete one, or use wider patterns"
+                    .formatted(policy.subjects(), used, Retention.MAX_POLICIES));
           }
           return after;
         });

@@ -15,14 +15,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges.CursorKey;
+import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.RetentionPlan;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
@@ -150,7 +153,30 @@ final class Sweeper {
             : walk == null ? PERIOD : Duration.ofNanos(PAUSE_FACTOR * (walkedNanos - beginNanos));
     return subjects.isEmpty()
         ? CompletableFuture.completedFuture(pause)
-        : shard.propose(new ApplyRetention(subjects)).thenApply(outcome -> pause);
+        : propose(subjects).thenApply(outcome -> pause);
+  }
+
+  /** Proposes subjects in consecutive entries, as many per entry as their groups allow. */
+  private CompletableFuture<Outcome> propose(List<Subject> subjects) {
+    List<Subject> first = subjects.subList(0, shard.subjectsPerEntry(subjects));
+    Tenants tenants = shard.hasLevel(FeatureLevel.ISOLATION) ? shard.tenants() : Tenants.NONE;
+    List<String> prefixes =
+        first.stream()
+            .map(tenants::prefixOf)
+            .filter(prefix -> !prefix.isEmpty())
+            .distinct()
+            .toList();
+    return shard
+        .propose(new ApplyRetention(first, prefixes))
+        .thenComposeAsync(
+            outcome -> {
+              // New groups may have made it too costly in the meantime.
+              int done = outcome.isApplied() ? first.size() : 0;
+              return done == subjects.size()
+                  ? CompletableFuture.completedFuture(outcome)
+                  : propose(subjects.subList(done, subjects.size()));
+            },
+            thread);
   }
 
   private void collect(Retention retention, long nowNanos) {
@@ -188,6 +214,11 @@ final class Sweeper {
     SubjectState state = known.state();
     SubjectSettings limits = known.settings().orElse(policy.limits());
     RetentionPlan plan = RetentionPlan.of(known, policy, reader, reader.archive(), clock.millis());
+    if (plan.forgets()
+        && retention.risksGlobalFloor(policy.subjects())
+        && !shard.hasLevel(FeatureLevel.ISOLATION)) {
+      return false; // the empty subject keeps its row until the upgrade is finalized
+    }
     return plan.forgets()
         || plan.upToId() >= state.firstId()
         || (limits.maxMessages() > 0 && state.kept().messages() > limits.maxMessages())

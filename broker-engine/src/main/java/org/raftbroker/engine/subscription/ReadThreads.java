@@ -1,8 +1,7 @@
 package org.raftbroker.engine.subscription;
 
-import java.util.ArrayDeque;
-import java.util.Queue;
 import java.util.concurrent.RejectedExecutionException;
+import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -47,13 +46,13 @@ final class ReadThreads implements AutoCloseable {
   /**
    * Permits for a fixed number of runs in memory. While a subscription waits for a permit, it holds
    * only its cursor. It waits for one permit at a time, so the queue is never longer than the
-   * number of subscriptions.
+   * number of subscriptions. Tenants take turns.
    */
   final class Permits {
     private final int count;
 
     // Guarded by this.
-    private final Queue<Runnable> waiting = new ArrayDeque<>();
+    private final FairQueue<Runnable> waiting = new FairQueue<>();
     private int free;
     private boolean closed;
 
@@ -66,12 +65,12 @@ final class ReadThreads implements AutoCloseable {
      * Runs a read as soon as a permit is free. The caller must call {@link #leave()} exactly once
      * afterwards, unless the read is rejected because the threads are closed.
      */
-    synchronized void read(Runnable read) {
+    synchronized void read(String tenant, Runnable read) {
       if (closed) {
         throw new RejectedExecutionException("the reading threads are closed");
       }
       if (free == 0) {
-        waiting.add(read);
+        waiting.add(tenant, read);
         return;
       }
       threads.execute(read);

@@ -214,13 +214,17 @@ public final class Subscription {
     }
   }
 
+  private String tenant() {
+    return subject.shard().tenants().nameOf(subject.subject);
+  }
+
   private void readStore() {
     long fromId = nextId;
     int maxBytes = readBytes;
     reading = true;
     ReadThreads.Permits here = context.reads().here;
     try {
-      here.read(() -> readWhereItIs(here, fromId, maxBytes));
+      here.read(tenant(), () -> readWhereItIs(here, fromId, maxBytes));
     } catch (RejectedExecutionException e) {
       end(subject.refusal(e));
     }
@@ -235,7 +239,7 @@ public final class Subscription {
     here.leave();
     ReadThreads.Permits elsewhere = context.reads().elsewhere;
     try {
-      elsewhere.read(() -> readRun(elsewhere, fromId, maxBytes));
+      elsewhere.read(tenant(), () -> readRun(elsewhere, fromId, maxBytes));
     } catch (RejectedExecutionException e) {
       var unused = onExecutor(() -> end(subject.refusal(e)));
     }

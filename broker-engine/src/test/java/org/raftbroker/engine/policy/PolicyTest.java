@@ -3,12 +3,15 @@ package org.raftbroker.engine.policy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -117,5 +120,37 @@ final class PolicyTest {
       policy = PolicyChange.apply(policy, TextFormat.parse(change, ChangeAccessRequest.class));
     }
     return new Policy(policy);
+  }
+
+  @Test
+  void permissionsDefineTenantsAndSharesWhereNoneAreDeclared() {
+    AccessPolicy.Builder access =
+        AccessPolicy.newBuilder()
+            .addTenants(Tenant.newBuilder().setName("acme").addSubjects("t.acme.>"));
+    Map.of("key:root", ">", "key:ops", "t.>", "key:acme", "t.acme.jobs.>", "key:shop", "t.shop.>")
+        .forEach(
+            (name, subjects) ->
+                access
+                    .addPermissionsBuilder()
+                    .setPrincipal(name)
+                    .addActions(Action.ADMINISTER)
+                    .setSubjects(subjects));
+    Policy derived = new Policy(access.build());
+
+    assertThat(
+            Stream.of("t.acme.jobs.a", "t.shop.a", "t.else")
+                .map(Subject::new)
+                .map(derived.tenants()::nameOf))
+        .containsExactly("acme", "t.shop.>", "");
+    assertThat(derived.tenantOf(new Subject("t.shop.a"))).isNull();
+    assertThat(share(derived, "key:shop", "t.shop.a")).containsExactly("t.shop.>");
+    assertThat(share(derived, "key:root", "t.acme.a")).containsExactly("t.acme.>");
+    assertThat(share(derived, "key:root", "t.shop.a")).isEmpty();
+  }
+
+  private static Stream<String> share(Policy policy, String name, String pattern) {
+    Principal who = new Principal(List.of(name), Long.MAX_VALUE, ByteString.EMPTY, false);
+    return policy.shareOf(who, List.of(SubjectPattern.of(pattern))).patterns().stream()
+        .map(SubjectPattern::toString);
   }
 }

@@ -2,6 +2,7 @@ package org.raftbroker.raft.apply;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -12,6 +13,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
@@ -88,6 +90,9 @@ public final class Applier {
 
   private static final long MICROS_PER_MILLI = 1_000;
 
+  /** Scatters log indexes, whatever their stride (Fibonacci hashing). */
+  private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
+
   /** The outcome of a command that changed nothing. */
   private static final Outcome NOT_DONE = answer(0);
 
@@ -114,6 +119,7 @@ public final class Applier {
   private final Map<Subject, Long> aging = new LinkedHashMap<>();
   private final Set<Subject> retained = new LinkedHashSet<>();
   private final Set<Subject> forgotten = new LinkedHashSet<>();
+  private final List<String> tenantPrefixes = new ArrayList<>();
   private Retention retention;
 
   private final GroupEdits groupEdits;
@@ -298,6 +304,7 @@ public final class Applier {
     }
     if (command instanceof ApplyRetention apply) {
       retained.addAll(apply.subjects());
+      tenantPrefixes.addAll(apply.tenantPrefixes());
       return Outcome.NO_IDS;
     }
     if (command instanceof ReplaceRetention replace) {
@@ -500,7 +507,12 @@ public final class Applier {
     if (!backlog.isOpen()) {
       removeUnreadable(expire.maxRows());
     }
-    for (Group searching : view.searchingGroups()) {
+    List<Group> searches = new ArrayList<>(view.searchingGroups());
+    if (view.level() >= FeatureLevel.ISOLATION) {
+      // They share one budget, which the first group must not get every time.
+      Collections.rotate(searches, Long.hashCode(entry.logIndex() * GOLDEN_RATIO));
+    }
+    for (Group searching : searches) {
       Group group = groupEdits.group(searching.name());
       if (group != null) {
         work.search(group, Map.of());
@@ -605,16 +617,27 @@ public final class Applier {
     if (isStored && !backlog.isOpen() && after.firstId() > after.lastId() && after.isRemovalDue()) {
       removeAll(subject, after);
     }
-    if (isStored && plan.forgets()) {
+    Retention raised =
+        isStored && plan.forgets() ? withFloor(subject, policy, state.lastId()) : null;
+    if (raised != null) {
       subjects.put(subject, subject(subject));
       forgotten.add(subject);
-      retention = retention.withFloor(policy.subjects(), state.lastId());
+      retention = raised;
       work.forgotten(subject);
       endAging(subject, after);
     } else if (RetentionPlan.mayOutliveMaxAge(after, policy, retention) && agingId(subject) == 0) {
       subjects.put(subject, subject(subject));
       aging.put(subject, after.lastId());
     }
+  }
+
+  private @Nullable Retention withFloor(Subject subject, RetentionPolicy policy, long id) {
+    if (view.level() < FeatureLevel.ISOLATION) {
+      return retention.withFloor(policy.subjects(), id);
+    }
+    String prefix =
+        tenantPrefixes.stream().filter(subject.name()::startsWith).findFirst().orElse("");
+    return retention.withTenantFloor(policy.subjects(), prefix, id);
   }
 
   /** Removes all messages of a subject from the store. Its state has their sums. */

@@ -27,6 +27,9 @@ import org.raftbroker.storage.GroupView;
  * groups is that before the entry; {@link #counts} has the current one.
  */
 final class GroupEdits implements GroupView {
+  /** From this many failure reasons of a cursor on, they are deleted as one range. */
+  private static final int MIN_RANGE_REASONS = 8;
+
   final Map<ReasonKey, Optional<String>> reasons = new LinkedHashMap<>();
   final List<Resent> resent = new ArrayList<>();
   final Map<WorkerKey, Optional<Long>> workers = new LinkedHashMap<>();
@@ -34,6 +37,7 @@ final class GroupEdits implements GroupView {
   final List<Long> endedGroups = new ArrayList<>();
 
   private final GroupView view;
+  private final List<GroupChanges.ReasonRange> deletedReasons = new ArrayList<>();
   private final Map<String, Optional<Group>> replaced = new LinkedHashMap<>();
   private final Map<String, Counts> counts = new LinkedHashMap<>();
   private final Map<CursorKey, Cursor> cursors = new LinkedHashMap<>();
@@ -148,6 +152,21 @@ final class GroupEdits implements GroupView {
     reasons.put(new ReasonKey(group.epoch(), subject, id), Optional.ofNullable(reason));
   }
 
+  /**
+   * Deletes failure reasons in constant memory: a purge can reach a thousand in each group.
+   *
+   * @param ids ascending, and including every failed ID between the first and the last
+   */
+  void deleteReasons(Group group, Subject subject, List<Long> ids) {
+    if (ids.size() < MIN_RANGE_REASONS) {
+      ids.forEach(id -> setReason(group, subject, id, null));
+      return;
+    }
+    ids.forEach(id -> reasons.remove(new ReasonKey(group.epoch(), subject, id)));
+    deletedReasons.add(
+        new GroupChanges.ReasonRange(group.epoch(), subject, ids.get(0), ids.get(ids.size() - 1)));
+  }
+
   /** Deletes the resent dead letters in a range of ids. */
   void dropResent(Group group, Subject subject, long fromId, long toId) {
     if (fromId <= toId) {
@@ -183,6 +202,7 @@ final class GroupEdits implements GroupView {
         cursors,
         pending,
         reasons,
+        deletedReasons,
         deadLetters,
         resent,
         workers,

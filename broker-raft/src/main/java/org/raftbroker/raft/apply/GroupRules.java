@@ -1,6 +1,8 @@
 package org.raftbroker.raft.apply;
 
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -27,8 +29,6 @@ import org.raftbroker.storage.SubjectState;
 /** Decides what the commands of groups change, for one entry. */
 record GroupRules(
     GroupEdits edits, PendingWork work, Subjects subjects, HashRange range, long nowMillis) {
-  /** The header of a resent dead letter that has its first id. */
-  private static final String RESENT_FROM = "raftbroker-resent-from";
 
   /** The subjects, with the changes that the entry has made. */
   interface Subjects {
@@ -167,10 +167,11 @@ record GroupRules(
     long skipped =
         countsSkip ? work.unsettledMessages(subject, state, cursor, step.id(), step.toId()) : 0;
     boolean isForgotten = state.number() == 0 && step.id() <= state.lastId();
-    if (isForgotten
-        || !cursor.apply(group, step, id -> edits.setReason(group, subject, id, null))) {
+    List<Long> forgiven = new ArrayList<>(0);
+    if (isForgotten || !cursor.apply(group, step, forgiven::add)) {
       return StepResult.REJECTED;
     }
+    edits.deleteReasons(group, subject, forgiven);
     if (step.isFailure()) {
       edits.setReason(group, subject, step.id(), step.reason());
     } else if (step.kind() == Step.Kind.ACK || step.kind() == Step.Kind.DEAD_LETTER) {
@@ -198,7 +199,7 @@ record GroupRules(
     boolean staysInPlace = cursor.isStoppedBy(letter.getId());
     long id = staysInPlace ? letter.getId() : subjects.reserveId(subject);
     Map<String, String> headers = new HashMap<>(letter.getHeadersMap());
-    headers.putIfAbsent(RESENT_FROM, Long.toString(letter.getId()));
+    headers.putIfAbsent(Group.RESENT_FROM, Long.toString(letter.getId()));
     byte[] frame =
         MessageFrame.encode(
             new NewMessage(subject, letter.getBody(), 0, headers, null),

@@ -2,9 +2,12 @@ package org.raftbroker.raft.apply;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
@@ -108,6 +111,8 @@ final class PendingWork {
    * still settle a removed message; the leader skips the others.
    */
   void removed(Subject subject, SubjectState before, SubjectState after) {
+    long lastId = Math.min(after.firstId() - 1, before.head().messageId());
+    Map<Long, Long> reserved = reservedIdsByCursor(subject, before, lastId);
     for (Group group : edits.groupsOf(subject)) {
       Pending pending = edits.pending(group, subject);
       if (pending == null) {
@@ -122,12 +127,16 @@ final class PendingWork {
       long fromId = Math.max(before.firstId(), cursor.firstId());
       edits.counts(group).backlog -= gone;
       edits.counts(group).removed +=
-          unsettledMessages(subject, before, cursor, fromId, after.firstId() - 1);
-      cursor
-          .open(fromId)
-          .takeWhile(open -> open.id() < after.firstId())
-          .filter(open -> open.hasFailed() && cursor.isRemoved(open.id(), after.firstId()))
-          .forEach(open -> edits.setReason(group, subject, open.id(), null));
+          Math.max(0, cursor.unsettled(fromId, lastId) - reserved.getOrDefault(fromId, 0L));
+      edits.deleteReasons(
+          group,
+          subject,
+          cursor
+              .open(fromId)
+              .takeWhile(open -> open.id() < after.firstId())
+              .filter(open -> open.hasFailed() && cursor.isRemoved(open.id(), after.firstId()))
+              .map(Cursor.Open::id)
+              .toList());
       long firstDropped = cursor.isRemoved(fromId, after.firstId()) ? fromId : fromId + 1;
       if (cursor.mayBeResent(firstDropped)) {
         edits.dropResent(group, subject, firstDropped, after.firstId() - 1);
@@ -141,13 +150,42 @@ final class PendingWork {
     }
   }
 
+  /**
+   * Returns the number of reserved IDs from each group's first unsettled ID up to {@code lastId}.
+   * It reads each reserved run once, rather than once per group.
+   */
+  private Map<Long, Long> reservedIdsByCursor(Subject subject, SubjectState state, long lastId) {
+    if (!hasGaps(state)) {
+      return Map.of();
+    }
+    NavigableSet<Long> firstIds = new TreeSet<>();
+    for (Group group : edits.groupsOf(subject)) {
+      if (edits.pending(group, subject) != null) {
+        firstIds.add(Math.max(state.firstId(), edits.cursor(group, subject).firstId()));
+      }
+    }
+    Map<Long, Long> reserved = new HashMap<>();
+    long sum = 0;
+    long toId = lastId;
+    for (long fromId : firstIds.headSet(lastId, true).descendingSet()) {
+      sum += view.reservedIds(subject, fromId, toId);
+      reserved.put(fromId, sum);
+      toId = fromId - 1;
+    }
+    return reserved;
+  }
+
+  private static boolean hasGaps(SubjectState state) {
+    return state.lastId() - state.firstId() + 1 > state.kept().messages();
+  }
+
   /** Returns how many of the subject's own messages in a range of ids a cursor has not settled. */
   long unsettledMessages(
       Subject subject, SubjectState state, Cursor cursor, long fromId, long toId) {
     long firstId = Math.max(fromId, Math.max(state.firstId(), cursor.firstId()));
     long lastId = Math.min(toId, state.head().messageId());
-    boolean hasGaps = state.lastId() - state.firstId() + 1 > state.kept().messages();
-    long reserved = hasGaps && firstId <= lastId ? view.reservedIds(subject, firstId, lastId) : 0;
+    long reserved =
+        hasGaps(state) && firstId <= lastId ? view.reservedIds(subject, firstId, lastId) : 0;
     return Math.max(0, cursor.unsettled(firstId, lastId) - reserved);
   }
 

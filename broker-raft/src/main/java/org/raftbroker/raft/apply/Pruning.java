@@ -5,6 +5,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.storage.ShardView;
@@ -24,6 +25,11 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
   /** The same for dead letters, which are read with their bodies. */
   private static final int DEAD_LETTERS = 256;
 
+  /** From feature level 3 on, a step also ends after this many cursors or dead-letter bytes. */
+  private static final int CURSORS = 2_048;
+
+  private static final int DEAD_LETTER_BYTES = 8 << 20;
+
   /** Returns the state after the step. */
   SplitState next() {
     SplitState split = view.split();
@@ -41,10 +47,15 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
 
   private SplitState.@Nullable Pruned subjects(SplitState.Pruned from) {
     List<Subject> page = view.allSubjects(from.subject(), SUBJECTS);
+    int cursors = 0;
     for (Subject subject : page) {
       if (isForeign(subject)) {
         SubjectState state = delete.apply(subject);
         edits.groupsOf(subject).forEach(group -> deleteWork(group, subject, state));
+        cursors += edits.groupsOf(subject).size();
+        if (cursors >= CURSORS && view.level() >= FeatureLevel.ISOLATION) {
+          return new SplitState.Pruned("", subject.name(), 0);
+        }
       }
     }
     return page.size() == SUBJECTS
@@ -62,10 +73,10 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
       return;
     }
     edits.counts(group).stoppedSubjects -= cursor.isStopped() ? 1 : 0;
-    cursor
-        .open(0)
-        .filter(Cursor.Open::hasFailed)
-        .forEach(open -> edits.setReason(group, subject, open.id(), null));
+    edits.deleteReasons(
+        group,
+        subject,
+        cursor.open(0).filter(Cursor.Open::hasFailed).map(Cursor.Open::id).toList());
     if (cursor.mayBeResent(cursor.firstId())) {
       edits.dropResent(group, subject, cursor.firstId(), state.lastId());
     }
@@ -78,10 +89,15 @@ record Pruning(ShardView view, GroupEdits edits, Function<Subject, SubjectState>
       return groupAfter(from.group());
     }
     List<LogDeadLetter> page = view.allDeadLetters(group, from.subject(), from.id(), DEAD_LETTERS);
+    long bytes = 0;
     for (LogDeadLetter letter : page) {
       Subject subject = Subject.accepted(letter.getSubject());
       if (isForeign(subject)) {
-        edits.replaceDeadLetter(group, subject, letter.getId(), null);
+        LogDeadLetter deleted = edits.replaceDeadLetter(group, subject, letter.getId(), null);
+        bytes += deleted == null ? 0 : deleted.getSerializedSize();
+        if (bytes >= DEAD_LETTER_BYTES && view.level() >= FeatureLevel.ISOLATION) {
+          return new SplitState.Pruned(group.name(), letter.getSubject(), letter.getId());
+        }
       }
     }
     LogDeadLetter last = page.size() == DEAD_LETTERS ? page.get(DEAD_LETTERS - 1) : null;

@@ -3,6 +3,7 @@ package org.raftbroker.raft.command;
 import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
@@ -239,17 +240,31 @@ public sealed interface Command {
     }
   }
 
-  /** Removes what their retention policies allow from these subjects. */
-  record ApplyRetention(List<Subject> subjects) implements Command {
+  /**
+   * Removes what their retention policies allow from these subjects.
+   *
+   * @param tenantPrefixes the prefixes of their tenants, which confine the ID floors
+   */
+  record ApplyRetention(List<Subject> subjects, List<String> tenantPrefixes) implements Command {
     public ApplyRetention {
       subjects = List.copyOf(subjects);
+      tenantPrefixes = List.copyOf(tenantPrefixes);
+    }
+
+    public ApplyRetention(List<Subject> subjects) {
+      this(subjects, List.of());
+    }
+
+    @Override
+    public int minLevel() {
+      return tenantPrefixes.isEmpty() ? FeatureLevel.FIRST : FeatureLevel.ISOLATION;
     }
 
     @Override
     public int weight() {
       return OVERHEAD_BYTES
-          + subjects.stream()
-              .mapToInt(subject -> 4 + NewMessage.UTF8_BYTES_PER_CHAR * subject.name().length())
+          + Stream.concat(subjects.stream().map(Subject::name), tenantPrefixes.stream())
+              .mapToInt(name -> 4 + NewMessage.UTF8_BYTES_PER_CHAR * name.length())
               .sum();
     }
   }

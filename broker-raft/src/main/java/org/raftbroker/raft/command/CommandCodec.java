@@ -221,6 +221,7 @@ public final class CommandCodec {
     } else if (command instanceof ApplyRetention apply) {
       proto
           .getApplyRetentionBuilder()
+          .addAllTenantPrefixes(apply.tenantPrefixes())
           .addAllSubjects(apply.subjects().stream().map(Subject::name).toList());
     } else {
       throw new IllegalStateException("no encoding for " + command.getClass().getName());
@@ -306,7 +307,8 @@ public final class CommandCodec {
           new ApplyRetention(
               known(proto.getApplyRetention()).getSubjectsList().stream()
                   .map(name -> subject(name, subjects))
-                  .toList());
+                  .toList(),
+              proto.getApplyRetention().getTenantPrefixesList());
       case COMMAND_NOT_SET -> throw ofNewerVersion();
     };
   }

@@ -94,6 +94,16 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
+  public long deadLetterBytes(String prefix) {
+    return read(reader -> reader.deadLetterBytes(prefix));
+  }
+
+  @Override
+  public int fanOut(Subject subject) {
+    return read(reader -> reader.fanOut(subject));
+  }
+
+  @Override
   public SplitState split() {
     return read(ShardReader::split);
   }

@@ -261,6 +261,33 @@ final class PendingWorkTest {
     assertThat(group.progress().stoppedSubjects()).isEqualTo(stopped);
   }
 
+  /** A purge kept an object for each failed message of each group. */
+  @Test
+  void aPurgeDeletesManyFailureReasonsAsOneRange() {
+    Group group = group("g", true, 0);
+    apply(new ReplaceGroup("g", 0, group));
+    apply(Stream.generate(() -> publish(JOB, 0)).limit(100).toArray(Command[]::new));
+    List<Step> failures =
+        IntStream.rangeClosed(1, 100).mapToObj(id -> Step.retry(JOB, id, 1, 0, "failed")).toList();
+    apply(new AdvanceGroup("g", group.epoch(), failures.subList(0, 50)));
+    List<Submission> submissions =
+        List.of(
+            new Submission(
+                Submission.NO_ORIGIN,
+                0,
+                new AdvanceGroup("g", group.epoch(), failures.subList(50, 100))),
+            new Submission(Submission.NO_ORIGIN, 0, new PurgeSubject(JOB, 98)));
+
+    Applied applied =
+        Applier.apply(store.view(), new Entry(1, store.appliedIndex() + 1, nowMillis, submissions));
+    store.write(applied.changes());
+
+    assertThat(applied.changes().groups().reasons()).hasSize(2);
+    assertThat(reader.failures(group, "", 0, 100))
+        .map(ShardReader.Failure::id)
+        .containsExactly(99L, 100L);
+  }
+
   private Command randomCommand(Random random) {
     Subject subject = SUBJECTS.get(random.nextInt(SUBJECTS.size()));
     String name = "g" + random.nextInt(2);

@@ -8,6 +8,7 @@ import java.util.function.Consumer;
 import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Action;
@@ -42,6 +43,11 @@ public record Caller(Principal principal, Access access) {
   public boolean mayDoAll(Action action, List<SubjectPattern> patterns) {
     return patterns.stream()
         .allMatch(subjects -> access.policy.get().allows(principal, action, subjects));
+  }
+
+  /** Returns the share against which its new group or retention policy counts. */
+  public Share share(List<SubjectPattern> patterns) {
+    return access.policy.get().shareOf(principal, patterns);
   }
 
   /** Returns the subjects that it may list and describe. */

@@ -110,7 +110,12 @@ record GroupAdmin(Groups groups) {
         .getSubjectsList()
         .forEach(subjects -> caller.require(Action.ADMINISTER, SubjectPattern.accepted(subjects)));
     return groups
-        .create(name, settings, request.getStart())
+        .create(
+            name,
+            settings,
+            request.getStart(),
+            caller.share(
+                settings.getSubjectsList().stream().map(SubjectPattern::accepted).toList()))
         .thenCompose(done -> groups.describe(name, false));
   }
 
@@ -126,7 +131,7 @@ record GroupAdmin(Groups groups) {
   private CompletableFuture<ListGroupsResponse> list(
       Caller caller, String afterName, int pageSize, ListGroupsResponse.Builder page) {
     return groups
-        .list(afterName, SubjectAdmin.MAX_PAGE_SIZE)
+        .list(caller.principal().name(), afterName, SubjectAdmin.MAX_PAGE_SIZE)
         .thenCompose(
             found -> {
               found.stream()

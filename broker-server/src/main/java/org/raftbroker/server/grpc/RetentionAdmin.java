@@ -50,7 +50,9 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
     }
     return request.getDryRun()
         ? policies.preview(policy)
-        : policies.set(policy).thenApply(done -> SetRetentionResponse.getDefaultInstance());
+        : policies
+            .set(policy, caller.share(List.of(policy.subjects())))
+            .thenApply(done -> SetRetentionResponse.getDefaultInstance());
   }
 
   /** Lists the policies that can apply to a subject which the caller may see. */

@@ -20,6 +20,7 @@ import org.raftbroker.message.HashRange;
 import org.raftbroker.message.PatternIndex;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.storage.GroupChanges;
@@ -36,6 +37,12 @@ import org.rocksdb.WriteBatch;
  * memory, too, because each publish needs them. Only the apply thread writes; any thread may read.
  */
 final class GroupRows {
+  /** This many pattern comparisons take about as long as updating one group for one subject. */
+  private static final int COMPARISONS_PER_UPDATE = 16;
+
+  /** Bytes of dead letters that are read to measure them; the rest is estimated. */
+  private static final long MAX_MEASURED_BYTES = 16 << 20;
+
   private final Database db;
   private final NavigableMap<String, Group> byName = new ConcurrentSkipListMap<>();
   // Never changed, only replaced.
@@ -82,6 +89,64 @@ final class GroupRows {
       Optional.ofNullable(byName.get(name)).ifPresent(found::add);
     }
     return found;
+  }
+
+  /** Implements {@code ShardReader.fanOut}. */
+  int fanOut(Subject subject) {
+    PatternIndex<String> index = namesBySubject;
+    if (index.isEmpty()) {
+      return 0;
+    }
+    int[] matches = {0};
+    int compared = index.forEachMatch(subject, name -> matches[0]++);
+    return matches[0] + (compared - matches[0]) / COMPARISONS_PER_UPDATE;
+  }
+
+  /** Implements {@code ShardReader.deadLetterBytes}. */
+  long deadLetterBytes(String prefix, HashRange range) {
+    long bytes = 0;
+    for (Group group : byName.values()) {
+      if (group.patterns().stream()
+          .map(SubjectPattern::prefix)
+          .noneMatch(own -> own.startsWith(prefix) || prefix.startsWith(own))) {
+        continue;
+      }
+      if (group.progress().deadLetters() > 0) {
+        bytes = addBytes(bytes, Rows.numbersAndText(prefix, Rows.DEAD_LETTER, group.id()), range);
+        bytes = addBytes(bytes, Rows.numbersAndText(prefix, Rows.DEAD_CONTENT, group.id()), range);
+      }
+      bytes = addBytes(bytes, Rows.numbersAndText(prefix, Rows.RESENT, group.epoch()), range);
+    }
+    return bytes;
+  }
+
+  /** Returns {@code sum} plus the size of the rows with a key prefix. */
+  private long addBytes(long sum, byte[] keyPrefix, HashRange range) {
+    byte[] end = Rows.afterPrefix(keyPrefix);
+    if (sum >= MAX_MEASURED_BYTES) {
+      return sum + db.bytes(db.rows, keyPrefix, end);
+    }
+    long[] bytes = {sum};
+    db.scan(
+        db.rows,
+        keyPrefix,
+        end,
+        row -> {
+          if (bytes[0] >= MAX_MEASURED_BYTES) {
+            bytes[0] += db.bytes(db.rows, row.key(), end);
+            return false;
+          }
+          if (range.contains(subjectOf(row.key()))) {
+            bytes[0] += (long) row.key().length + row.value().length;
+          }
+          return true;
+        });
+    return bytes[0];
+  }
+
+  private static Subject subjectOf(byte[] messageKey) {
+    return Subject.accepted(
+        Rows.text(Arrays.copyOf(messageKey, messageKey.length - Long.BYTES - 1), 1));
   }
 
   List<Group> searching() {
@@ -134,7 +199,7 @@ final class GroupRows {
         limit,
         row -> {
           int idAt = row.key().length - Long.BYTES;
-          Subject subject = Subject.accepted(Rows.text(Arrays.copyOf(row.key(), idAt - 1), 1));
+          Subject subject = subjectOf(row.key());
           return range.contains(subject)
               ? new Failure(
                   subject,
@@ -181,6 +246,11 @@ final class GroupRows {
           batch,
           groupKey(changed.getKey()),
           changed.getValue().map(group -> group.toProto().toByteArray()));
+    }
+    for (GroupChanges.ReasonRange range : changes.deletedReasons()) {
+      batch.deleteRange(
+          messageKey(Rows.REASON, range.epoch(), range.subject().name(), range.fromId()),
+          messageKey(Rows.REASON, range.epoch(), range.subject().name(), range.toId() + 1));
     }
     for (Map.Entry<ReasonKey, Optional<String>> changed : changes.reasons().entrySet()) {
       ReasonKey key = changed.getKey();

@@ -37,6 +37,12 @@ import org.raftbroker.storage.rocksdb.Database.Row;
 
 /** Reads what a replica has applied; for any thread. */
 class RocksShardReader implements ShardReader {
+  /**
+   * Up to this many messages are read by key, which uses the Bloom filters. An iterator loads a
+   * block of every uncompacted file, however few messages it returns.
+   */
+  private static final int MAX_POINT_READS = 64;
+
   final RocksShardStore store;
 
   RocksShardReader(RocksShardStore store) {
@@ -206,8 +212,23 @@ class RocksShardReader implements ShardReader {
       return found;
     }
     long[] bytes = {0};
+    while (found.size() < MAX_POINT_READS) {
+      byte[] frame =
+          store.db.get(store.db.messages, Rows.messageKey(state.number(), fromId + found.size()));
+      if (frame == null) {
+        break;
+      }
+      found.add(StoredMessage.ofFrame(subject, frame));
+      bytes[0] += frame.length;
+      if (bytes[0] >= maxBytes) {
+        return found;
+      }
+      if (maxBytes / MAX_POINT_READS > bytes[0] / found.size()) {
+        break; // a long run
+      }
+    }
     store.db.scanFrames(
-        Rows.messageKey(state.number(), fromId),
+        Rows.messageKey(state.number(), fromId + found.size()),
         Rows.after(Rows.MESSAGE, state.number()),
         frame -> {
           found.add(StoredMessage.ofFrame(subject, frame));
@@ -372,6 +393,16 @@ class RocksShardReader implements ShardReader {
   public List<LogDeadLetter> deadLetters(
       Group group, String afterSubject, long afterId, int limit) {
     return store.groups.deadLetters(group, afterSubject, afterId, limit, range());
+  }
+
+  @Override
+  public long deadLetterBytes(String prefix) {
+    return store.groups.deadLetterBytes(prefix, range());
+  }
+
+  @Override
+  public int fanOut(Subject subject) {
+    return store.groups.fanOut(subject);
   }
 
   @Override

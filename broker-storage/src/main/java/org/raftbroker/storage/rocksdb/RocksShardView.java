@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
@@ -23,6 +24,9 @@ import org.raftbroker.storage.SubjectState;
 
 /** The state of a shard as the next entry finds it. Only used on the apply thread. */
 final class RocksShardView extends RocksShardReader implements ShardView {
+  /** Subjects from which one entry removes messages. Must not differ between replicas. */
+  private static final int MAX_REMOVAL_SUBJECTS = 16_384;
+
   RocksShardView(RocksShardStore store) {
     super(store);
   }
@@ -68,20 +72,29 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   @Override
   public List<ExpiringMessage> expiredMessages(long nowMillis, int limit) {
     Map<Long, Subject> names = new HashMap<>();
-    return store.db.list(
+    List<ExpiringMessage> found = new ArrayList<>();
+    store.db.scan(
         store.db.rows,
         store.nextExpires,
         Rows.numbers(Rows.EXPIRES, nowMillis + 1),
-        limit,
         row -> {
+          if (found.size() >= limit || names.size() >= maxRemovalSubjects()) {
+            return false;
+          }
           long number = Rows.number(row.key(), 1);
-          return new ExpiringMessage(
-              names.computeIfAbsent(number, store::nameIfKnown),
-              number,
-              Rows.number(row.key(), 2),
-              Rows.number(row.key(), 0),
-              ByteBuffer.wrap(row.value()).getInt());
+          return found.add(
+              new ExpiringMessage(
+                  names.computeIfAbsent(number, store::nameIfKnown),
+                  number,
+                  Rows.number(row.key(), 2),
+                  Rows.number(row.key(), 0),
+                  ByteBuffer.wrap(row.value()).getInt()));
         });
+    return found;
+  }
+
+  private int maxRemovalSubjects() {
+    return level() < FeatureLevel.ISOLATION ? Integer.MAX_VALUE : MAX_REMOVAL_SUBJECTS;
   }
 
   @Override
@@ -142,7 +155,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
     List<Changes.RemovedRange> runs = new ArrayList<>();
     long messagesLeft = maxMessages;
     long bytesLeft = maxBytes;
-    for (KnownSubject known : removalsDue(maxMessages)) {
+    for (KnownSubject known : removalsDue(Math.min(maxMessages, maxRemovalSubjects()))) {
       if (messagesLeft <= 0 || bytesLeft <= 0) {
         break;
       }

@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 import org.raftbroker.engine.queue.GroupDefinition;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
@@ -84,12 +85,15 @@ final class Clients {
           settings.getStopOnDeadLetter());
       groups.add(name);
       cluster.checker.created(name, settings);
-      await(engine -> engine.groups.create(name, settings, GroupStart.getDefaultInstance()));
+      await(
+          engine ->
+              engine.groups.create(
+                  name, settings, GroupStart.getDefaultInstance(), Share.UNLIMITED));
     }
     if (cleansUp) {
       var policy =
           new RetentionPolicy(SubjectPattern.of(CLEANED + ">"), SubjectSettings.DEFAULT, true, 4);
-      await(engine -> engine.retention.set(policy));
+      await(engine -> engine.retention.set(policy, Share.UNLIMITED));
     }
   }
 

@@ -79,8 +79,8 @@ final class PlantedBugsTest {
     NO_STOP(DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues"),
     SUBJECTS_HAVE_NO_LIMIT(
         DISPATCH + "MemoryBudget",
-        "Math.max(MIN_BYTES, 2 * freeBytes)",
-        "1L << 30",
+        "2 * freeBytes",
+        "(1L << 30)",
         "too many subjects"),
     A_NEW_SHARD_DOES_NOT_WAIT(
         "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",

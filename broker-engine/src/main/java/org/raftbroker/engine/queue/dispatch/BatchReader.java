@@ -9,9 +9,11 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
+import org.raftbroker.storage.MessageRange;
 
 /**
  * Reads the next messages of a group's subjects, and makes batches of them. If the next message
@@ -44,16 +46,64 @@ final class BatchReader {
   private final LeaderTerm term;
   private final Cursors cursors;
   private final SubjectScheduler scheduler;
+  private final MemoryBudget.Account payloads;
+  private final MemoryBudget.Account archiveReads;
   private int reads;
+  private boolean waitsForMemory;
 
-  BatchReader(LeaderTerm term, Cursors cursors, SubjectScheduler scheduler) {
+  BatchReader(
+      LeaderTerm term,
+      Cursors cursors,
+      SubjectScheduler scheduler,
+      MemoryBudget.Account payloads,
+      MemoryBudget.Account archiveReads) {
+    this.payloads = payloads;
+    this.archiveReads = archiveReads;
     this.term = term;
     this.cursors = cursors;
     this.scheduler = scheduler;
   }
 
   boolean isFull() {
-    return reads >= MAX_READS;
+    return reads >= MAX_READS || waitsForMemory;
+  }
+
+  /** Allows another attempt at a read for which there was no memory. */
+  void retry() {
+    waitsForMemory = false;
+  }
+
+  /** Returns whether the node has memory for this group to read a message now. */
+  boolean mayRead(SubjectQueue queue, long id) {
+    return !payloads.isFull()
+        && (!archiveReads.isFull() || term.shard.isStoredHere(queue.subject, id));
+  }
+
+  /** Counts a read's memory until the dispatcher's thread takes its result. */
+  private CompletableFuture<MessageRange> counted(CompletableFuture<MessageRange> read) {
+    boolean isLocal = read.isDone() && !read.isCompletedExceptionally();
+    MemoryBudget.Account account = isLocal ? payloads : archiveReads;
+    long bytes =
+        isLocal
+            ? read.join().messages().stream().mapToLong(message -> message.frame().length).sum()
+            : NodeResources.ARCHIVE_READ_BYTES;
+    account.add(bytes);
+    term.when(read, (result, failure) -> account.add(-bytes));
+    return read;
+  }
+
+  /**
+   * Returns a message's frame for the group: without a resend header that its publisher has set.
+   */
+  byte[] frame(SubjectQueue queue, StoredMessage message) {
+    byte[] frame = message.frame();
+    return MessageFrame.headers(frame).containsKey(Group.RESENT_FROM)
+            && resent(queue, message.id()) == null
+        ? MessageFrame.decode(frame).toBuilder()
+            .removeHeaders(Group.RESENT_FROM)
+            .build()
+            .toByteArray()
+        : frame;
   }
 
   boolean isIdle() {
@@ -125,8 +175,11 @@ final class BatchReader {
         && read.frame().length <= ReadAhead.MAX_BYTES / WORTH_A_SCAN
         && queue.ahead.isEmpty()
         && scheduler.mayReadAhead()) {
+      // Reading past the head would need an iterator.
+      long leftBytes = Math.min(queue.head() - id - 1, ReadAhead.MAX_BYTES) * read.frame().length;
       queue.ahead.replace(
-          term.reader.stored(queue.subject, id + 1, ReadAhead.frameBytesLike(read)));
+          term.reader.stored(
+              queue.subject, id + 1, (int) Math.min(leftBytes, ReadAhead.frameBytesLike(read))));
     }
     return read;
   }
@@ -140,12 +193,11 @@ final class BatchReader {
   /** Reads one message, also from the archive; empty if it has expired or was removed. */
   CompletableFuture<Optional<StoredMessage>> readOne(SubjectQueue queue, long id) {
     StoredMessage resent = resent(queue, id);
-    return resent != null
-        ? completedFuture(Optional.of(resent))
-        : term.shard
-            .readHere(queue.subject, id, 1)
-            .thenApply(
-                read -> read.messages().stream().filter(found -> found.id() == id).findFirst());
+    return counted(
+            resent != null
+                ? completedFuture(new MessageRange(List.of(resent), id))
+                : term.shard.readHere(queue.subject, id, 1))
+        .thenApply(read -> read.messages().stream().filter(found -> found.id() == id).findFirst());
   }
 
   private boolean isDeliverable(SubjectQueue queue, StoredMessage first, long nowMillis) {
@@ -198,6 +250,10 @@ final class BatchReader {
 
   /** Finds out whether an id that the store lacks is in the archive, or begins a gap. */
   private void load(SubjectQueue queue, long id) {
+    if (!mayRead(queue, id)) {
+      waitsForMemory = true;
+      return;
+    }
     int batchBytes = 1 + USUAL_BYTES * (cursors.group().settings().getMaxBatchSize() - 1);
     int maxBytes =
         Math.min(
@@ -205,7 +261,7 @@ final class BatchReader {
     await(
         queue,
         id,
-        term.shard.readHere(queue.subject, id, maxBytes),
+        counted(term.shard.readHere(queue.subject, id, maxBytes)),
         read -> {
           long foundId =
               read.messages().isEmpty() ? read.completeTo() + 1 : read.messages().get(0).id();

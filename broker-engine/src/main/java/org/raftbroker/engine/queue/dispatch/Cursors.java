@@ -30,7 +30,11 @@ final class Cursors {
     this.wake = wake;
     this.scheduler =
         new SubjectScheduler(
-            group, term.reader, memory, (queue, step) -> propose(queue, step, result -> {}));
+            group,
+            term.reader,
+            memory,
+            group.tenant(term.shard.tenants()),
+            (queue, step) -> propose(queue, step, result -> {}));
   }
 
   /** Sets what happens to the leases of a queue that is dropped while it has some. */

@@ -33,6 +33,7 @@ public final class Dispatcher {
   private final ReplicatedShard shard;
   private final InstantSource clock;
   private final long heapBytes;
+  private final NodeResources resources;
   private final BacklogAges ages;
   private final Scheduler reads;
   private final Scheduler thread;
@@ -47,7 +48,13 @@ public final class Dispatcher {
    * @param scheduler for long reads, and the parent of its own thread
    * @param heapBytes about how much the subjects and leases of all groups take in all shards
    */
-  Dispatcher(ReplicatedShard shard, InstantSource clock, Scheduler scheduler, long heapBytes) {
+  Dispatcher(
+      ReplicatedShard shard,
+      InstantSource clock,
+      Scheduler scheduler,
+      long heapBytes,
+      NodeResources resources) {
+    this.resources = resources;
     this.shard = shard;
     this.clock = clock;
     this.heapBytes = heapBytes;
@@ -166,7 +173,7 @@ public final class Dispatcher {
     LeaderTerm term = LeaderTerm.begin(shard, clock, thread);
     GroupQueues next = null;
     if (term != null) {
-      next = new GroupQueues(term, ages, heapBytes / term.range.modulus());
+      next = new GroupQueues(term, ages, heapBytes / term.range.modulus(), resources, reads);
       term.onEnd(next::close);
     }
     queues = next;

@@ -2,9 +2,11 @@ package org.raftbroker.engine.queue.dispatch;
 
 import java.time.InstantSource;
 import java.util.List;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.Attach;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.raft.ApplyListener;
@@ -20,6 +22,7 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
 
   private final ReplicatedShards shards;
   private final List<Dispatcher> byShard;
+  private final NodeResources resources = new NodeResources();
 
   /**
    * Starts nothing yet.
@@ -31,7 +34,12 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
       ReplicatedShards shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
     reads = scheduler.fork("group-reads", 2);
     this.shards = shards;
-    byShard = shards.map(shard -> new Dispatcher(shard, clock, reads, heapBytes));
+    byShard = shards.map(shard -> new Dispatcher(shard, clock, reads, heapBytes, resources));
+  }
+
+  /** Sets the quota, which counts the bytes of a new dead letter or rejects it with false. */
+  public void useDeadLetterQuota(BiPredicate<Subject, Integer> quota) {
+    resources.deadLetterQuota = quota;
   }
 
   public void start() {

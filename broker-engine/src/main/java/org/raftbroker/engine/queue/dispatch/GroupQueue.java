@@ -14,6 +14,7 @@ import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Lease;
@@ -58,6 +59,9 @@ final class GroupQueue {
   private final Suspects suspects;
   private final long createdNanos;
   private long usedNanos;
+  private final MemoryBudget.Account payloads;
+  private final MemoryBudget.Account archiveReads;
+  private long transitBytes; // as counted in payloads
 
   /**
    * @param serveSoon makes sure that {@link #serve} and {@link #sendFrames} follow
@@ -66,18 +70,22 @@ final class GroupQueue {
       LeaderTerm term,
       Group group,
       MemoryBudget memory,
+      NodeResources resources,
       BacklogAges ages,
       Consumer<GroupQueue> serveSoon) {
     this.term = term;
     this.ages = ages;
     this.wake = () -> serveSoon.accept(this);
-    this.proposer = new Proposer(term, group);
+    String tenant = group.tenant(term.shard.tenants());
+    this.payloads = resources.payloads.open(tenant);
+    this.archiveReads = resources.archiveReads.open(tenant);
+    this.proposer = new Proposer(term, group, payloads);
     this.cursors = new Cursors(term, group, memory, proposer, wake);
     this.scheduler = cursors.scheduler;
-    this.reader = new BatchReader(term, cursors, scheduler);
+    this.reader = new BatchReader(term, cursors, scheduler, payloads, archiveReads);
     this.sessions = new Sessions(term, group);
     this.workers = new Workers(term, sessions, wake);
-    this.leases = new Leases(term, cursors, reader, workers);
+    this.leases = new Leases(term, cursors, reader, workers, resources);
     this.suspects = new Suspects(term, cursors, reader, workers, leases);
     this.createdNanos = term.nanos();
     this.usedNanos = createdNanos;
@@ -141,13 +149,30 @@ final class GroupQueue {
 
   /** Applies the settlements of a call, which waits for their results. */
   CompletableFuture<List<SettleStatus>> settle(List<Settlement> settlements) {
+    requireRoom();
     proposer.hurry();
     return leases.settle(settlements, true).all;
   }
 
   /** Proposes a step of an administrator. */
   CompletableFuture<StepResult> administer(Step step) {
+    requireRoom();
     return cursors.administer(step);
+  }
+
+  /** Rejects calls that add steps faster than the log commits them. */
+  private void requireRoom() {
+    if (payloads.isTenantOverdrawn() || scheduler.isTenantOverdrawn()) {
+      throw new BrokerException(
+          Reason.TOO_MANY_PENDING,
+          "the uncommitted changes of group \"%s\" and its tenant's other groups exceed their share of the leader's memory; retry later"
+              .formatted(group().name()));
+    }
+  }
+
+  private void countTransit(long bytes) {
+    payloads.add(bytes - transitBytes);
+    transitBytes = bytes;
   }
 
   /** Leases what it can, and proposes the steps that are due. */
@@ -158,6 +183,10 @@ final class GroupQueue {
     }
     long nowMillis = term.millis();
     boolean mayLease = mayLease();
+    countTransit(workers.transitBytes(term.nanos()));
+    if (!proposer.isFull()) {
+      leases.storeNextDeadLetter();
+    }
     suspects.serve(this::mayLease);
     if (mayLease && !workers.isEmpty()) {
       boolean hasLoaded = !proposer.isFull() && scheduler.load(nowMillis);
@@ -166,9 +195,7 @@ final class GroupQueue {
       }
     }
     scheduler.trim();
-    if (!proposer.isFull()) {
-      leases.storeNextDeadLetter();
-    }
+
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);
     // A share with one subject has no other to use its turns.
@@ -185,10 +212,11 @@ final class GroupQueue {
 
   /** Returns whether more may be possible at once, after other groups have had their turn. */
   private boolean takeTurns(long nowMillis) {
-    long roomBytes = workers.transitRoomBytes(term.nanos());
+    reader.retry();
+
     long bytes = 0;
     for (int turns = 0; turns < MAX_TURNS && bytes < MAX_TURN_BYTES; turns++) {
-      if (bytes >= roomBytes
+      if (payloads.isFull()
           || proposer.isFull()
           || reader.isFull()
           || scheduler.isFull()
@@ -208,7 +236,9 @@ final class GroupQueue {
         return true;
       }
       if (!batch.isEmpty()) {
-        bytes += leases.grant(subject, batch, worker);
+        int granted = leases.grant(subject, batch, worker);
+        bytes += granted;
+        countTransit(transitBytes + granted);
         workers.moveToEnd(worker);
       }
       scheduler.place(subject, nowMillis);
@@ -321,5 +351,7 @@ final class GroupQueue {
     cursors.close();
     workers.close(reason);
     leases.close();
+    payloads.close();
+    archiveReads.close();
   }
 }

@@ -18,6 +18,8 @@ import org.raftbroker.proto.admin.WorkerDescription;
 import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.storage.GroupChanges.Wakeup;
+import org.raftbroker.time.FairLimiter;
+import org.raftbroker.time.Scheduler;
 
 /**
  * The groups that a leader serves in one term. It passes new messages, time and changes of the
@@ -30,7 +32,26 @@ final class GroupQueues {
   /** Most wakeups that wait for the thread: some megabytes. Beyond them, it reads the store. */
   private static final int MAX_WAKEUPS = 16_384;
 
+  /** The heap that a group's subjects may take in any case: about a hundred subjects. */
+  private static final long MIN_ACCOUNT_BYTES = 64 * 1024;
+
+  /** Per tenant and kind of request. Each new worker and each settlement call is a query. */
+  private static final int MAX_WAITING_QUERIES = 16_384;
+
+  private static final int MAX_WAITING_CHANGES = 1_024;
+  private static final int MAX_WAITING_SCANS = 16;
+
+  /** Interleaves requests with dispatching, which has the same thread. */
+  final FairLimiter queries;
+
+  /** One group change at a time, so that limits are exact and the log stays free for publishes. */
+  final FairLimiter changes;
+
+  /** Retention previews, which take seconds on other threads. */
+  final FairLimiter scans;
+
   final LeaderTerm term;
+  private final NodeResources resources;
 
   private final BacklogAges ages;
   private final MemoryBudget memory;
@@ -43,10 +64,15 @@ final class GroupQueues {
   private boolean ticking;
   private volatile Map<String, GroupState> states = Map.of();
 
-  GroupQueues(LeaderTerm term, BacklogAges ages, long heapBytes) {
+  GroupQueues(
+      LeaderTerm term, BacklogAges ages, long heapBytes, NodeResources resources, Scheduler reads) {
+    this.resources = resources;
+    this.queries = new FairLimiter(term::execute, 4, MAX_WAITING_QUERIES);
+    this.changes = new FairLimiter(term::execute, 1, MAX_WAITING_CHANGES);
+    this.scans = new FairLimiter(reads, 1, MAX_WAITING_SCANS);
     this.term = term;
     this.ages = ages;
-    this.memory = new MemoryBudget(heapBytes);
+    this.memory = new MemoryBudget(heapBytes, MIN_ACCOUNT_BYTES);
   }
 
   /** Returns a group with this id, or throws {@link Reason#GROUP_NOT_FOUND}. */
@@ -64,7 +90,7 @@ final class GroupQueues {
     GroupQueue queue = queues.get(group.name());
     if (queue == null) {
       startTicking();
-      queue = new GroupQueue(term, group, memory, ages, this::wake);
+      queue = new GroupQueue(term, group, memory, resources, ages, this::wake);
       queues.put(group.name(), queue);
       queuesByEpoch.put(group.epoch(), queue);
     }

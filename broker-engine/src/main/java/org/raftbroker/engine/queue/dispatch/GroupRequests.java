@@ -8,13 +8,16 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.retention.RetentionPreview;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
+import org.raftbroker.message.Share;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Position;
 import org.raftbroker.proto.admin.Retry;
 import org.raftbroker.proto.admin.SubjectId;
@@ -30,9 +33,13 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.Failure;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.Scheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Responds to the requests for a shard's leader. Runs on the dispatcher's thread. */
 record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
+  private static final Logger log = LoggerFactory.getLogger(GroupRequests.class);
+
   /** After this time, a description has the previous oldest message. */
   private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(2);
 
@@ -57,8 +64,34 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     if (request.hasSettle()) {
       respond.run();
     } else {
-      queues.term.confirm(respond, response::completeExceptionally);
+      queues.term.confirm(
+          () -> enqueue(request, respond, response), response::completeExceptionally);
     }
+  }
+
+  private void enqueue(
+      GroupRequest request, Runnable respond, CompletableFuture<GroupResponse> response) {
+    String lane = request.getQueryCase() + " " + tenantOf(reader().group(request.getGroup()));
+    var unused =
+        queues
+            .queries
+            .supply(
+                lane,
+                () -> {
+                  queues.term.run(respond);
+                  return true;
+                })
+            .exceptionally(
+                failure -> {
+                  if (BrokerException.reasonOf(failure) == null) {
+                    log.atError().setCause(failure).log("group request failed unexpectedly");
+                  }
+                  return response.completeExceptionally(failure);
+                });
+  }
+
+  private String tenantOf(@Nullable Group group) {
+    return group == null ? "" : group.tenant(queues.term.shard.tenants());
   }
 
   private CompletableFuture<GroupResponse.Builder> find(GroupRequest request) {
@@ -73,10 +106,7 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
                       reader()
                           .groups(
                               request.getList().getAfterName(), request.getList().getLimit()))));
-      case REPLACE ->
-          queues
-              .replace(withinLimit(CommandCodec.replaceGroup(request.getReplace())))
-              .thenApply(found::setApplied);
+      case REPLACE -> replace(request).thenApply(found::setApplied);
       case STEP ->
           queues
               .queue(group(request))
@@ -121,22 +151,57 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
         RetentionPreview preview =
             new RetentionPreview(
                 reader(), RetentionPolicy.of(request.getPreview()), queues.term.millis());
-        yield CompletableFuture.supplyAsync(() -> found.setPreview(preview.run(reads)), reads);
+        yield queues.scans.supply(
+            queues.term.shard.tenants().nameOf(preview.policy().subjects()),
+            () -> found.setPreview(preview.run(reads)));
       }
+      case DEAD_LETTER_BYTES ->
+          CompletableFuture.supplyAsync(
+              () -> {
+                request
+                    .getDeadLetterBytes()
+                    .getPrefixesList()
+                    .forEach(
+                        prefix ->
+                            found.putDeadLetterBytes(prefix, reader().deadLetterBytes(prefix)));
+                return found;
+              },
+              reads);
       case QUERY_NOT_SET ->
           throw new BrokerException(
               Reason.MALFORMED_REQUEST, "this node does not know this type of request");
     };
   }
 
-  private ReplaceGroup withinLimit(ReplaceGroup replace) {
-    boolean isNewOriginal =
-        queues.term.shard.number() == 0 && reader().group(replace.name()) == null;
-    if (isNewOriginal && reader().groups("", Group.MAX_COUNT).size() == Group.MAX_COUNT) {
+  private CompletableFuture<Boolean> replace(GroupRequest request) {
+    ReplaceGroup replace = CommandCodec.replaceGroup(request.getReplace());
+    Share share = new Share(request.getShareList().stream().map(SubjectPattern::accepted).toList());
+    return queues.changes.compose(
+        tenantOf(replace.group() == null ? reader().group(replace.name()) : replace.group()),
+        () -> queues.replace(withinLimit(replace, share)));
+  }
+
+  private ReplaceGroup withinLimit(ReplaceGroup replace, Share share) {
+    if (queues.term.shard.number() != 0 || reader().group(replace.name()) != null) {
+      return replace;
+    }
+    List<Group> all = reader().groups("", Group.MAX_COUNT);
+    if (all.size() == Group.MAX_COUNT) {
       throw new BrokerException(
           Reason.GROUP_INVALID,
           "the cluster has %s groups, which is the limit; delete one, or let a group with a pattern and a fairness depth serve many tenants"
               .formatted(Group.MAX_COUNT));
+    }
+    int used =
+        all.stream()
+            .filter(group -> group.patterns().stream().anyMatch(share::contains))
+            .mapToInt(Group::slots)
+            .sum();
+    if (Share.isExhausted(used, (long) Group.MAX_COUNT - all.size())) {
+      throw new BrokerException(
+          Reason.GROUP_INVALID,
+          "group \"%s\" exceeds its owner's share of the cluster's %s groups: the owner uses %s slots (1 per pattern, 16 per group with a fairness depth); delete a group, or use wider patterns"
+              .formatted(replace.name(), Group.MAX_COUNT, used));
     }
     return replace;
   }

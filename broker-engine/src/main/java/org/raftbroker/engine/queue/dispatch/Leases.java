@@ -49,7 +49,14 @@ final class Leases {
    */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
+  /** The minimum delay of a message whose dead letter exceeds its tenant's quota. */
+  private static final long OVER_QUOTA_DELAY_MILLIS = 5_000;
+
+  private static final String OVER_QUOTA =
+      "not dead-lettered, because the tenant's dead letters have reached its quota of stored bytes; drop dead letters, or raise the quota";
+
   private final LeaderTerm term;
+  private final NodeResources resources;
   private final Cursors cursors;
   private final BatchReader reader;
   private final Workers workers;
@@ -65,7 +72,13 @@ final class Leases {
 
   private int inFlight;
 
-  Leases(LeaderTerm term, Cursors cursors, BatchReader reader, Workers workers) {
+  Leases(
+      LeaderTerm term,
+      Cursors cursors,
+      BatchReader reader,
+      Workers workers,
+      NodeResources resources) {
+    this.resources = resources;
     this.term = term;
     this.cursors = cursors;
     this.reader = reader;
@@ -111,7 +124,7 @@ final class Leases {
       content.addMessages(
           DispatchedMessage.newBuilder()
               .setLease(lease)
-              .setMessage(UnsafeByteOperations.unsafeWrap(message.frame()))
+              .setMessage(UnsafeByteOperations.unsafeWrap(reader.frame(queue, message)))
               .setLastFailure(
                   open.hasFailed()
                       ? term.reader.lastFailure(group, queue.subject, message.id())
@@ -430,7 +443,7 @@ final class Leases {
    */
   void storeNextDeadLetter() {
     PendingLetter next = readsContent ? null : pendingLetters.peek();
-    if (next == null) {
+    if (next == null || !reader.mayRead(next.queue, next.letter.getId())) {
       return;
     }
     readsContent = true;
@@ -448,9 +461,26 @@ final class Leases {
           readsContent = false;
           if (pendingLetters.remove(next)) {
             cursors.scheduler.countLeases(next.queue.subject, 0, -heapBytes(next.letter));
-            propose(next.queue, deadLetterStep(next, read), next.answer);
+            proposeWithinQuota(next, deadLetterStep(next, read));
           }
         });
+  }
+
+  /**
+   * Retries the message if it is over quota. Waiting would block the other tenants of the group.
+   */
+  private void proposeWithinQuota(PendingLetter pending, Step step) {
+    if (step.deadLetter() == null
+        || resources.deadLetterQuota.test(step.subject(), step.weight())) {
+      propose(pending.queue, step, pending.answer);
+      return;
+    }
+    long dueMillis =
+        term.millis() + Math.max(OVER_QUOTA_DELAY_MILLIS, backoffMillis(step.attempt()));
+    propose(
+        pending.queue,
+        Step.retry(step.subject(), step.id(), step.attempt(), dueMillis, OVER_QUOTA),
+        status -> pending.answer.accept(SettleStatus.LEASE_LOST));
   }
 
   /** Refuses the settlements that still wait for their dead letters, because the queue ends. */
@@ -459,7 +489,7 @@ final class Leases {
     pendingLetters.clear();
   }
 
-  private static Step deadLetterStep(PendingLetter pending, Optional<StoredMessage> read) {
+  private Step deadLetterStep(PendingLetter pending, Optional<StoredMessage> read) {
     LogDeadLetter letter = pending.letter;
     if (read.isEmpty()) {
       return Step.ack(
@@ -467,7 +497,7 @@ final class Leases {
           letter.getId(),
           letter.getAttempts()); // it has expired, or was removed
     }
-    MessageResponse message = MessageFrame.decode(read.get().frame());
+    MessageResponse message = MessageFrame.decode(reader.frame(pending.queue, read.get()));
     return Step.deadLetter(
         letter.toBuilder()
             .setPublishedAtMillis(message.getPublishedAtMillis())

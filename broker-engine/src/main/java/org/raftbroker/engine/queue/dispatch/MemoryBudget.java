@@ -1,49 +1,105 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.util.HashMap;
+import java.util.Map;
+
 /**
- * The heap for the groups of a shard. An account may take twice as much as is still free, so a busy
- * group gets most of it while others are idle, and a flood always leaves room for others (Choudhury
- * and Hahne, Dynamic Queue Length Thresholds, 1998). Only touched on the dispatcher's thread.
+ * Divides heap among groups and their tenants. An account may take twice as much as is still free,
+ * so a busy group gets most of it while others are idle, and a flood always leaves room for others
+ * (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998). The tenant's other accounts lower
+ * that limit, so that a tenant with any number of groups leaves a fifth free. Any thread.
  */
 final class MemoryBudget {
-  /** What an account may take in any case: about a hundred subjects. */
-  private static final long MIN_BYTES = 64 * 1024;
+  /** A tenant's further accounts divide the minimum of this many among them. */
+  private static final int GUARANTEED_ACCOUNTS = 64;
 
+  private final long heapBytes;
+  private final long minBytes;
+
+  // Guarded by "this", like the fields of tenants and accounts.
+  private final Map<String, TenantUsage> tenants = new HashMap<>();
   private long freeBytes;
 
-  MemoryBudget(long heapBytes) {
+  private static final class TenantUsage {
+    int accounts;
+    long bytes;
+  }
+
+  /**
+   * @param minBytes what an account may take even if nothing is free
+   */
+  MemoryBudget(long heapBytes, long minBytes) {
+    this.heapBytes = heapBytes;
+    this.minBytes = minBytes;
     this.freeBytes = heapBytes;
+  }
+
+  synchronized Account open(String tenant) {
+    TenantUsage usage = tenants.computeIfAbsent(tenant, absent -> new TenantUsage());
+    usage.accounts++;
+    return new Account(tenant, usage);
   }
 
   /** One use of the heap by one group. */
   final class Account {
+    private final String tenantName;
+    private final TenantUsage tenant;
     private long bytes;
     private boolean closed;
 
+    private Account(String tenantName, TenantUsage tenant) {
+      this.tenantName = tenantName;
+      this.tenant = tenant;
+    }
+
     void add(long moreBytes) {
-      if (!closed) {
-        bytes += moreBytes;
-        freeBytes -= moreBytes;
+      synchronized (MemoryBudget.this) {
+        if (!closed) {
+          bytes += moreBytes;
+          tenant.bytes += moreBytes;
+          freeBytes -= moreBytes;
+        }
       }
     }
 
     long limitBytes() {
-      return Math.max(MIN_BYTES, 2 * freeBytes);
+      synchronized (MemoryBudget.this) {
+        long guaranteed =
+            minBytes * GUARANTEED_ACCOUNTS / Math.max(GUARANTEED_ACCOUNTS, tenant.accounts);
+        return Math.max(guaranteed, 2 * freeBytes - (tenant.bytes - bytes) / 2);
+      }
     }
 
+    /** Returns whether it must not grow. A tenant that holds nothing can always make progress. */
     boolean isFull() {
-      return bytes >= limitBytes();
+      synchronized (MemoryBudget.this) {
+        return tenant.bytes > 0 && bytes >= limitBytes();
+      }
     }
 
     /** Returns whether it has twice as much as it may. */
     boolean isOverdrawn() {
-      return bytes >= 2 * limitBytes();
+      synchronized (MemoryBudget.this) {
+        return bytes >= 2 * limitBytes();
+      }
+    }
+
+    /** Returns whether its tenant holds far more than {@link #isFull} would have admitted. */
+    boolean isTenantOverdrawn() {
+      synchronized (MemoryBudget.this) {
+        return tenant.bytes > heapBytes * 3 / 2 + 2 * GUARANTEED_ACCOUNTS * minBytes;
+      }
     }
 
     /** Frees all its bytes, and ignores later ones. */
     void close() {
-      add(-bytes);
-      closed = true;
+      synchronized (MemoryBudget.this) {
+        add(-bytes);
+        if (!closed && --tenant.accounts == 0) {
+          tenants.remove(tenantName);
+        }
+        closed = true;
+      }
     }
   }
 }

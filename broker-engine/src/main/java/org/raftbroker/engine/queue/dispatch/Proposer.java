@@ -25,7 +25,11 @@ final class Proposer {
 
   private static final Duration LINGER = Duration.ofMillis(5);
 
+  /** Heap bytes of a step and its callbacks, beside its content. */
+  private static final long STEP_BYTES = 256;
+
   private final LeaderTerm term;
+  private final MemoryBudget.Account payloads;
   private final Group group;
 
   private List<Step> steps = new ArrayList<>();
@@ -35,7 +39,8 @@ final class Proposer {
   private boolean isUrgent;
   private boolean hasTimer;
 
-  Proposer(LeaderTerm term, Group group) {
+  Proposer(LeaderTerm term, Group group, MemoryBudget.Account payloads) {
+    this.payloads = payloads;
     this.term = term;
     this.group = group;
   }
@@ -50,6 +55,7 @@ final class Proposer {
     callbacks.add(committed);
     bytes += weight;
     uncommittedBytes += weight;
+    payloads.add(weight + STEP_BYTES);
   }
 
   /** Makes the next {@link #flushIfDue} propose the steps. */
@@ -95,6 +101,7 @@ final class Proposer {
         new AdvanceGroup(group.name(), group.epoch(), steps),
         outcome -> {
           uncommittedBytes -= proposedBytes;
+          payloads.add(-proposedBytes - STEP_BYTES * proposed.size());
           for (int i = 0; i < waiting.size(); i++) {
             waiting.get(i).accept(StepResult.decode(proposed.get(i), outcome.id(i)));
           }

@@ -90,12 +90,13 @@ final class SubjectScheduler {
   /**
    * @param group only its settings that cannot change are used
    */
-  SubjectScheduler(Group group, ShardReader reader, MemoryBudget memory, Steps steps) {
+  SubjectScheduler(
+      Group group, ShardReader reader, MemoryBudget memory, String tenant, Steps steps) {
     this.group = group;
     this.reader = reader;
     this.steps = steps;
-    this.idle = memory.new Account();
-    this.busy = memory.new Account();
+    this.idle = memory.open(tenant);
+    this.busy = memory.open(tenant);
     this.buckets = Stream.generate(Bucket::new).limit(group.buckets()).toList();
     this.shares = group.buckets() == 1 ? null : new Shares(group);
     rewind();
@@ -394,6 +395,10 @@ final class SubjectScheduler {
   /** Returns whether workers claim more than an earlier leader can have granted. */
   boolean isOverdrawn() {
     return busy.isOverdrawn();
+  }
+
+  boolean isTenantOverdrawn() {
+    return busy.isTenantOverdrawn();
   }
 
   /** Returns whether all queues would stay in memory with the messages that they read ahead. */

@@ -45,6 +45,9 @@ final class Suspects {
       return;
     }
     Suspect next = waiting.element();
+    if (!reader.mayRead(next.queue, next.id)) {
+      return;
+    }
     isReading = true;
     term.when(
         reader.readOne(next.queue, next.id),

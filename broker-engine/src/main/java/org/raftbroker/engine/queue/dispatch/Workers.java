@@ -15,11 +15,6 @@ import org.raftbroker.message.Reason;
 
 /** The workers of one group, and whose turn it is. Only touched on the dispatcher's thread. */
 final class Workers {
-  /**
-   * Most bytes on their way to all workers. Without it, each of a thousand could be sent megabytes
-   * at once.
-   */
-  private static final int MAX_TRANSIT_BYTES = 16 << 20;
 
   private final LeaderTerm term;
   private final Sessions sessions;
@@ -140,13 +135,13 @@ final class Workers {
     line.add(worker);
   }
 
-  /** Returns how many more bytes may be on their way to the workers. */
-  long transitRoomBytes(long nowNanos) {
-    long roomBytes = MAX_TRANSIT_BYTES;
+  /** Returns the bytes that are on their way to the workers. */
+  long transitBytes(long nowNanos) {
+    long bytes = 0;
     for (AttachedWorker worker : bySession.values()) {
-      roomBytes -= worker.transitBytes(nowNanos);
+      bytes += worker.transitBytes(nowNanos);
     }
-    return roomBytes;
+    return bytes;
   }
 
   /**

@@ -16,6 +16,9 @@ import org.raftbroker.storage.JournalPosition;
  * them how far they can skip. So a quiet pattern reads nothing of a busy journal. Any thread.
  */
 final class JournalWaiters {
+  /** Pattern comparisons per entry. Beyond them, all readers search the entry on their threads. */
+  private static final int MAX_COMPARISONS = 250_000;
+
   /** A reader's registration, with a position before which nothing has matched since. */
   final class Waiter implements AutoCloseable {
     private final SubjectPattern pattern;
@@ -59,10 +62,15 @@ final class JournalWaiters {
     JournalPosition after = journalEnd.get();
     Set<Waiter> matched = new LinkedHashSet<>();
     Subject previous = null;
+    int comparisons = 0;
     for (StoredMessage message : messages) {
       if (!message.subject().equals(previous)) {
         previous = message.subject();
-        waiting.forEachMatch(previous, matched::add);
+        comparisons += waiting.forEachMatch(previous, matched::add);
+      }
+      if (comparisons > MAX_COMPARISONS) {
+        matched.addAll(waiting.values());
+        break;
       }
     }
     end = new JournalPosition(after.timeMillis(), after.logIndex() - 1, 0);

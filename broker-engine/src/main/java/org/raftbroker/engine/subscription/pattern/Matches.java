@@ -6,6 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
@@ -23,6 +24,7 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,9 +55,15 @@ public final class Matches implements ApplyListener, AutoCloseable {
   /** Their own threads, because scans wait for the archive. */
   private final Scheduler scans;
 
+  // Their queues need no limit, because a subscription has one read per shard at a time.
+  private final FairLimiter readTurns;
+  private final FairLimiter scanTurns;
+
   public Matches(ReplicatedShards shards, Scheduler scheduler) {
     this.reads = scheduler.fork("pattern-read", 2);
     this.scans = scheduler.fork("pattern-scan", 2);
+    this.readTurns = new FairLimiter(reads, 4, Integer.MAX_VALUE);
+    this.scanTurns = new FairLimiter(scans, 2, Integer.MAX_VALUE);
     this.all = shards;
     this.shards = shards.map(shard -> shard);
     this.waiters = shards.map(shard -> new JournalWaiters());
@@ -67,12 +75,20 @@ public final class Matches implements ApplyListener, AutoCloseable {
    * answer.
    */
   public CompletableFuture<MatchResponse> read(MatchRequest request) {
-    return completedFuture(request)
-        .thenComposeAsync(this::readNow, reads)
+    return inTurn(SubjectPattern.accepted(request.getPattern()), () -> readNow(request))
         .exceptionally(Matches::refusal)
         // Afterwards: a position beyond a split would make the caller miss the new shard's
         // messages.
         .thenApply(answer -> missesASplit(request) ? shardCount() : answer);
+  }
+
+  private CompletableFuture<MatchResponse> inTurn(
+      SubjectPattern pattern, Supplier<CompletableFuture<MatchResponse>> read) {
+    return readTurns.supply(tenantOf(pattern), read).thenCompose(started -> started);
+  }
+
+  private String tenantOf(SubjectPattern pattern) {
+    return shards.get(0).tenants().nameOf(pattern);
   }
 
   private boolean missesASplit(MatchRequest request) {
@@ -124,7 +140,10 @@ public final class Matches implements ApplyListener, AutoCloseable {
     ShardPosition from = request.getFrom();
     return from.getUntilMillis() != 0
         ? reach(shard, from.getUntilMillis())
-            .thenApplyAsync(reached -> new ScanRead(shard, pattern, range, from).messages(), scans)
+            .thenCompose(
+                reached ->
+                    scanTurns.supply(
+                        tenantOf(pattern), new ScanRead(shard, pattern, range, from)::messages))
         : follow(
             shard,
             pattern,
@@ -163,12 +182,13 @@ public final class Matches implements ApplyListener, AutoCloseable {
       Scheduler.Timer timeout = reads.schedule(WAIT, waiter::close);
       return waiter
           .position()
-          .thenComposeAsync(
+          .thenCompose(
               quietUpTo -> {
                 timeout.cancel();
-                return follow(shard, pattern, range, page.next().atLeast(quietUpTo), false);
-              },
-              reads);
+                return inTurn(
+                    pattern,
+                    () -> follow(shard, pattern, range, page.next().atLeast(quietUpTo), false));
+              });
     } finally {
       if (!waits) {
         waiter.close();

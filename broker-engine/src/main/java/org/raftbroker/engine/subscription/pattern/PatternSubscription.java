@@ -1,6 +1,8 @@
 package org.raftbroker.engine.subscription.pattern;
 
 import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.BrokerException;
@@ -33,6 +35,11 @@ public final class PatternSubscription {
   private final Outbound outbound;
   private final boolean progress;
   private final PatternPosition.Builder position;
+
+  // Where a shard's scan continues, while that names a subject outside the pattern. The client may
+  // not see that name, so its position stays behind; no matching message is between the two.
+  private final Map<Integer, ShardPosition> hidden = new HashMap<>();
+
   private final BitSet idle = new BitSet();
   private long sentNanos;
   private boolean started;
@@ -74,7 +81,7 @@ public final class PatternSubscription {
                       .setShard(shard)
                       .setShards(position.getShardsCount())
                       .setPattern(pattern.toString())
-                      .setFrom(position.getShards(shard))
+                      .setFrom(hidden.getOrDefault(shard, position.getShards(shard)))
                       .build())
               .whenCompleteAsync(
                   (answer, failure) -> {
@@ -133,8 +140,11 @@ public final class PatternSubscription {
       sent++;
       bytes += message.frame().length;
     }
+    if (sent > 0) {
+      hidden.remove(shard);
+    }
     if (!isCut) {
-      position.setShards(shard, answer.getNext());
+      advance(shard, answer.getNext());
     }
     if (sent > 0) {
       sentNanos = patterns.scheduler.nanoTime();
@@ -145,6 +155,15 @@ public final class PatternSubscription {
     outbound.flush();
     idle.set(shard);
     onReady();
+  }
+
+  private void advance(int shard, ShardPosition next) {
+    if (next.getSubject().isEmpty() || pattern.matches(Subject.accepted(next.getSubject()))) {
+      hidden.remove(shard);
+      position.setShards(shard, next);
+    } else {
+      hidden.put(shard, next);
+    }
   }
 
   private void sendProgress() {

@@ -95,7 +95,8 @@ final class ScanRead {
           return;
         }
         answer.addMessages(Matches.matched(message, position.setNextId(message.id() + 1).build()));
-        left -= message.frame().length;
+        // Small messages are mostly the two copies of their name.
+        left -= message.frame().length + 2 * subject.name().length();
       }
       id = run.knownHead() + 1;
     }

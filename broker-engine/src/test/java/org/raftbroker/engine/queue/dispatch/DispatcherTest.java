@@ -82,6 +82,7 @@ final class DispatcherTest {
   private final Scheduler counting = SystemScheduler.create("counting", 1);
   private final AtomicLong skippedNanos = new AtomicLong();
   private final AtomicLong frozenNanos = new AtomicLong();
+  private final NodeResources resources = new NodeResources();
   private long sessions;
 
   DispatcherTest(@TempDir Path directory) {
@@ -95,7 +96,8 @@ final class DispatcherTest {
                 () ->
                     (frozenNanos.get() == 0 ? System.nanoTime() : frozenNanos.get())
                         + skippedNanos.get()),
-            64 * 1024);
+            64 * 1024,
+            resources);
     leader.listen(changes -> dispatcher.onApplied(changes.groups().wakeups()));
     dispatcher.start();
   }
@@ -122,6 +124,68 @@ final class DispatcherTest {
 
     assertThat(worker.verdict()).isEqualTo(SettleStatus.SETTLED);
     assertThat(names(worker.next())).containsExactly("a#2");
+  }
+
+  /** Dead letters counted against no quota, so one message could be copied without limit. */
+  @Test
+  void retriesAMessageWhoseDeadLetterExceedsTheQuota() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    TestWorker worker = new TestWorker(1);
+    resources.deadLetterQuota = (subject, bytes) -> false;
+
+    assertThat(worker.settle(worker.next(), DEAD_LETTER)).isEqualTo(SettleStatus.LEASE_LOST);
+    assertThat(leader.shard.reader().deadLetterBytes("")).isZero();
+
+    resources.deadLetterQuota = (subject, bytes) -> true;
+    leader.moveClock(Duration.ofSeconds(10));
+    assertThat(worker.settle(worker.next(), DEAD_LETTER)).isEqualTo(SettleStatus.SETTLED);
+    assertThat(worker.lastFailure).contains("quota");
+    assertThat(leader.shard.reader().deadLetterBytes("a")).isPositive();
+    assertThat(leader.shard.reader().deadLetterBytes("b")).isZero();
+
+    step(Step.Kind.RESEND, 1);
+    assertThat(leader.shard.reader().deadLetterBytes("a")).as("the resent copy").isPositive();
+    worker.settle(worker.next(), ACK);
+    assertThat(leader.shard.reader().deadLetterBytes("a")).isZero();
+  }
+
+  /** A publisher could set the header, and a resend kept its value. */
+  @Test
+  void onlyTheBrokerSetsTheResendHeader() {
+    create(settings());
+    Map<String, String> forged = Map.of(Group.RESENT_FROM, "99", "k", "v");
+    leader
+        .shard
+        .publish(List.of(new NewMessage(new Subject("a"), ByteString.EMPTY, 0, forged, null)))
+        .join();
+    TestWorker worker = new TestWorker(1);
+
+    Lease lease = worker.next();
+    assertThat(worker.lastHeaders).isEqualTo(Map.of("k", "v"));
+
+    for (int resend = 0; resend < 2; resend++) {
+      worker.settle(lease, DEAD_LETTER);
+      step(Step.Kind.RESEND, lease.getId());
+      lease = worker.next();
+      assertThat(worker.lastHeaders).isEqualTo(Map.of(Group.RESENT_FROM, "1", "k", "v"));
+    }
+  }
+
+  /** Each group had its own 16 MiB for messages in transit, so many groups exhausted the heap. */
+  @Test
+  void waitsWhileOtherGroupsOfItsTenantHoldThePayloadMemory() {
+    create(settings());
+    leader.publish(Stream.of("a"));
+    MemoryBudget.Account sibling = resources.payloads.open("");
+    sibling.add(24 << 20);
+    TestWorker worker = new TestWorker(1);
+
+    assertThat(worker.nextUntilIdle()).isEmpty();
+
+    sibling.close();
+    resources.payloads.open("other").add(24 << 20);
+    assertThat(names(worker.next())).containsExactly("a#1");
   }
 
   @Test

@@ -1,0 +1,244 @@
+package org.raftbroker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.google.protobuf.ByteString;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.policy.Policy;
+import org.raftbroker.engine.queue.GroupDefinition;
+import org.raftbroker.engine.queue.Groups;
+import org.raftbroker.engine.queue.Leaders;
+import org.raftbroker.engine.queue.dispatch.Dispatchers;
+import org.raftbroker.engine.quota.Quotas;
+import org.raftbroker.engine.retention.RetentionPolicies;
+import org.raftbroker.engine.retention.Sweepers;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Share;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.message.Tenants;
+import org.raftbroker.proto.admin.AccessPolicy;
+import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.GroupStart;
+import org.raftbroker.proto.admin.Tenant;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.raft.command.Command.AdvanceGroup;
+import org.raftbroker.raft.command.Command.ApplyRetention;
+import org.raftbroker.raft.command.Command.PruneSubjects;
+import org.raftbroker.raft.command.Command.RaiseLevel;
+import org.raftbroker.raft.command.Command.ReplaceRetention;
+import org.raftbroker.raft.command.Command.SplitShard;
+import org.raftbroker.retention.RetentionPolicy;
+
+/** What one tenant can make a shard do, with the real store, rules, dispatcher and sweeper. */
+@Tag("integration")
+final class TenantIsolationTest {
+  private static final Duration BOUND = Duration.ofSeconds(60);
+  private static final Share ACME = new Share(List.of(SubjectPattern.of("acme.>")));
+  private static final Share OTHER = new Share(List.of(SubjectPattern.of("other.>")));
+
+  private final LeaderOfOne leader;
+  private final Dispatchers dispatchers;
+  private final Sweepers sweepers;
+  private final Groups groups;
+  private final RetentionPolicies policies;
+  private final AtomicInteger mostUpdatesPerEntry = new AtomicInteger();
+
+  TenantIsolationTest(@TempDir Path directory) {
+    leader = new LeaderOfOne(directory, 1 << 20);
+    dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20);
+    sweepers = new Sweepers(leader.shards, leader, leader.timer);
+    Leaders leaders = new Leaders("n1", leader.shards, dispatchers, leader, leader.timer);
+    groups = new Groups(leaders, leader);
+    policies = new RetentionPolicies("n1", leader.shards, leaders::ask, leader.timer);
+    leader.listen(
+        changes ->
+            mostUpdatesPerEntry.accumulateAndGet(changes.groups().pending().size(), Math::max));
+    leader.shard.submit(new RaiseLevel(FeatureLevel.ISOLATION)).join();
+  }
+
+  @AfterEach
+  void close() {
+    sweepers.close();
+    dispatchers.close();
+    leader.close();
+  }
+
+  /** An entry kept objects for each pair of group and subject, also in each replay. */
+  @Test
+  void publishesPurgesAndSweepsUpdateFewGroupsPerEntry() {
+    createGroups(100);
+
+    for (int round = 0; round < 2; round++) {
+      leader.publish(IntStream.range(200 * round, 200 * round + 200).mapToObj(i -> "acme." + i));
+    }
+    assertThat(backlog()).isEqualTo(400);
+    Runnable commit = leader.delayCommits();
+    List<CompletableFuture<Long>> purges =
+        IntStream.range(0, 200)
+            .mapToObj(i -> leader.shard.purge(new Subject("acme." + i), 1))
+            .toList();
+    commit.run();
+    purges.forEach(CompletableFuture::join);
+    policies
+        .set(
+            new RetentionPolicy(SubjectPattern.ALL, new SubjectSettings(0, 0, 0, 1, 0), false, 0),
+            Share.UNLIMITED)
+        .join();
+    leader.moveClock(Duration.ofSeconds(2));
+    sweepers.start();
+
+    await().atMost(BOUND).until(() -> backlog() == 0);
+    assertThat(mostUpdatesPerEntry).hasValueBetween(1, 9_000);
+  }
+
+  @Test
+  void pruningAfterASplitUpdatesFewGroupsPerEntry() {
+    createGroups(100);
+    leader.publish(IntStream.range(0, 200).mapToObj(i -> "acme." + i));
+    leader.shard.propose(new SplitShard(HashRange.ALL, Map.of())).join();
+    mostUpdatesPerEntry.set(0);
+
+    for (int step = 0; step < 20; step++) {
+      leader.shard.propose(new PruneSubjects()).join();
+    }
+
+    assertThat(mostUpdatesPerEntry).hasValueBetween(1, 2_200);
+    assertThat(backlog()).isEqualTo(leader.shard.reader().subjects("", "", 200).size());
+  }
+
+  /** One tenant could create all groups of the cluster. */
+  @Test
+  void concurrentRequestsCreateNoMoreGroupsThanTheShare() {
+    GroupSettings fair =
+        GroupSettings.newBuilder().addSubjects("acme.>").setFairnessDepth(2).build();
+
+    List<CompletableFuture<Boolean>> created =
+        IntStream.range(0, 200)
+            .mapToObj(i -> create("g" + i, fair, ACME).handle((done, failure) -> failure == null))
+            .toList();
+
+    assertThat(created).filteredOn(CompletableFuture::join).hasSize(84);
+    assertThatThrownBy(create("more", fair, ACME)::join).hasMessageContaining("share");
+    assertThat(create("other", GroupSettings.newBuilder().addSubjects("other.>").build(), OTHER))
+        .succeedsWithin(BOUND);
+  }
+
+  /** One tenant could create all retention policies of the cluster. */
+  @Test
+  void aTenantGetsAQuarterOfTheRetentionPolicies() {
+    IntStream.range(0, 64).forEach(i -> policies.set(forgetting("acme." + i), ACME).join());
+
+    assertThatThrownBy(policies.set(forgetting("acme.more"), ACME)::join)
+        .hasMessageContaining("share");
+    assertThat(policies.set(forgetting("acme.0"), ACME)).as("an update").succeedsWithin(BOUND);
+    assertThat(policies.set(forgetting("other.>"), OTHER)).succeedsWithin(BOUND);
+  }
+
+  /** A forgotten subject raised the first ID of every new subject of its policy. */
+  @Test
+  void aSharedPolicyKeepsOneIdFloorPerTenant() {
+    Tenants tenants = new Tenants(Map.of("t.acme.", "acme"));
+    leader.shard.useTenants(() -> tenants);
+    Subject own = new Subject("t.acme.jobs.a");
+    leader.shard.reserve(own, 1_000).join();
+    policies.set(forgetting("t.*.jobs.>"), Share.UNLIMITED).join();
+    leader.moveClock(Duration.ofSeconds(2));
+
+    sweepers.start();
+    await().atMost(BOUND).until(() -> leader.shard.reader().subject(own) == null);
+
+    assertThat(leader.shard.reserve(new Subject("t.other.jobs.a"), 1).join()).isOne();
+    assertThat(leader.shard.reserve(own, 1).join()).isEqualTo(1_001);
+  }
+
+  /** More than 512 ID floors were merged into one for all subjects. */
+  @Test
+  void mergedIdFloorsStayWithinTheirFirstToken() {
+    for (int i = 1; i <= 520; i++) {
+      Subject subject = new Subject("acme." + i);
+      leader.shard.reserve(subject, i).join();
+      leader.shard.propose(new ReplaceRetention(i, List.of(forgetting(subject.name())))).join();
+      leader.moveClock(Duration.ofSeconds(2));
+      leader.shard.propose(new ApplyRetention(List.of(subject))).join();
+    }
+
+    assertThat(leader.shard.reader().retention().floors())
+        .containsKey("acme.>")
+        .hasSizeLessThan(16);
+    assertThat(leader.shard.reserve(new Subject("other.a"), 1).join()).isOne();
+    assertThat(leader.shard.reserve(new Subject("acme.500"), 1).join()).isGreaterThan(500);
+  }
+
+  @Test
+  void deadLettersCountAsStoredBytes() throws Exception {
+    Policy policy =
+        new Policy(
+            AccessPolicy.newBuilder()
+                .addTenants(
+                    Tenant.newBuilder()
+                        .setName("acme")
+                        .addSubjects("acme.>")
+                        .setMaxStoredBytes(1_000))
+                .build());
+    Quotas quotas = new Quotas(() -> policy, () -> 0);
+    Subject subject = new Subject("acme.a");
+    createGroups(1);
+    leader.publish(Stream.of(subject.name()));
+    Group group = groups.get("g0").join();
+    LogDeadLetter letter =
+        LogDeadLetter.newBuilder()
+            .setSubject(subject.name())
+            .setId(1)
+            .setAttempts(1)
+            .setBody(ByteString.copyFrom(new byte[1_000]))
+            .build();
+    leader
+        .shard
+        .propose(new AdvanceGroup("g0", group.epoch(), List.of(Step.deadLetter(letter))))
+        .join();
+
+    quotas.count(leader.shards, groups.deadLetterBytes(quotas.limitedPrefixes()).join());
+    assertThatThrownBy(() -> quotas.store(subject, letter)).hasMessageContaining("stored bytes");
+    assertThat(quotas.storeDeadLetter(subject, 1)).isFalse();
+
+    groups.delete(group).join();
+    quotas.count(leader.shards, groups.deadLetterBytes(quotas.limitedPrefixes()).join());
+    assertThat(quotas.storeDeadLetter(subject, 1)).isTrue();
+  }
+
+  private void createGroups(int count) {
+    GroupSettings settings = GroupSettings.newBuilder().addSubjects("acme.>").build();
+    IntStream.range(0, count).forEach(i -> create("g" + i, settings, ACME).join());
+  }
+
+  private CompletableFuture<Void> create(String name, GroupSettings settings, Share share) {
+    return groups.create(
+        name, GroupDefinition.created(settings), GroupStart.getDefaultInstance(), share);
+  }
+
+  private long backlog() {
+    return leader.shard.reader().groups("", 1).get(0).progress().backlog();
+  }
+
+  private static RetentionPolicy forgetting(String pattern) {
+    return new RetentionPolicy(SubjectPattern.of(pattern), SubjectSettings.DEFAULT, false, 1);
+  }
+}

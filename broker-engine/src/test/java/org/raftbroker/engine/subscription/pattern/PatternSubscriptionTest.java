@@ -1,0 +1,118 @@
+package org.raftbroker.engine.subscription.pattern;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.engine.LeaderOfOne;
+import org.raftbroker.engine.subscription.Outbound;
+import org.raftbroker.engine.subscription.Start;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.peer.MatchRequest;
+import org.raftbroker.proto.peer.MatchResponse;
+import org.raftbroker.proto.peer.PatternPosition;
+import org.raftbroker.proto.peer.ShardPosition;
+import org.raftbroker.time.ClockedScheduler;
+import org.raftbroker.time.Scheduler;
+
+@NullMarked
+final class PatternSubscriptionTest {
+  /** A scan's position named the subject that it had reached, even outside the pattern. */
+  @Test
+  void positionsNameOnlyMatchingSubjects(@TempDir Path directory) {
+    try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
+        Matches matches = new Matches(leader.shards, leader.timer)) {
+      leader.publish(IntStream.range(0, 1_000).mapToObj(i -> "payroll." + i));
+      leader.publish(Stream.of("a.public", "z.public"));
+      AtomicLong nanos = new AtomicLong(); // runs so fast that each page sends a progress frame
+      Scheduler fast = new ClockedScheduler(leader.timer, () -> nanos.addAndGet(3_000_000_000L));
+      Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
+      PatternPosition scan =
+          PatternPosition.newBuilder()
+              .addShards(ShardPosition.newBuilder().setUntilMillis(leader.millis() + 1))
+              .build();
+
+      PatternSubscription subscription =
+          new PatternDelivery(
+                  leader.shards, matches, new NoPeers(), leader, fast, (messages, bytes) -> {})
+              .subscribe(
+                  SubjectPattern.of("*.public"),
+                  new Start.FromPosition(scan.toByteString()),
+                  true,
+                  client)
+              .join();
+      leader.timer.execute(subscription::onReady);
+
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .untilAsserted(
+              () -> assertThat(client.frames).anyMatch(frame -> frame.contains("z.public")));
+      subscription.cancel();
+      assertThat(client.frames).hasSizeGreaterThan(3).noneMatch(frame -> frame.contains("payroll"));
+    }
+  }
+
+  private record NoPeers() implements PatternDelivery.Elsewhere {
+    @Override
+    public List<String> members(int shard) {
+      return List.of();
+    }
+
+    @Override
+    public CompletableFuture<MatchResponse> read(String memberId, MatchRequest request) {
+      throw new AssertionError("there is no other node");
+    }
+  }
+
+  private record Client(Executor executor, List<String> frames) implements Outbound {
+    @Override
+    public String client() {
+      return "test";
+    }
+
+    @Override
+    public boolean isReady() {
+      return true;
+    }
+
+    @Override
+    public boolean hasRoomFor(StoredMessage message) {
+      return true;
+    }
+
+    @Override
+    public void send(StoredMessage message) {
+      sendBroadcast(message.frame());
+    }
+
+    @Override
+    public void sendBroadcast(byte[] frame) {
+      frames.add(new String(frame, StandardCharsets.ISO_8859_1));
+    }
+
+    @Override
+    public void sendProgress(long headId) {}
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public void end(BrokerException reason) {
+      frames.add(reason.toString());
+    }
+  }
+}

@@ -1,0 +1,29 @@
+package org.raftbroker.message;
+
+import java.util.List;
+
+/**
+ * A caller's share of a cluster-wide table, such as groups or retention policies: a quarter of what
+ * all other callers have left. No caller can therefore fill the table, and the number of callers
+ * does not have to be known.
+ *
+ * @param patterns entries within these patterns count against the share; empty for no limit
+ */
+public record Share(List<SubjectPattern> patterns) {
+  public static final Share UNLIMITED = new Share(List.of());
+
+  private static final int FREE_SLOTS_PER_USED_SLOT = 3;
+
+  public Share {
+    patterns = List.copyOf(patterns);
+  }
+
+  public boolean contains(SubjectPattern pattern) {
+    return patterns.stream().anyMatch(own -> own.covers(pattern));
+  }
+
+  /** Returns whether a share that uses {@code used} slots must not take any of the free slots. */
+  public static boolean isExhausted(long used, long free) {
+    return FREE_SLOTS_PER_USED_SLOT * used >= free;
+  }
+}

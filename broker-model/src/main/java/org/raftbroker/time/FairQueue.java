@@ -1,0 +1,41 @@
+package org.raftbroker.time;
+
+import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+
+/** A FIFO queue per key, served round-robin. Not thread-safe. */
+public final class FairQueue<T> {
+  // In serving order. No queue is empty.
+  private final Map<String, Queue<T>> queues = new LinkedHashMap<>();
+
+  public void add(String key, T item) {
+    queues.computeIfAbsent(key, absent -> new ArrayDeque<>()).add(item);
+  }
+
+  public int size(String key) {
+    Queue<T> queue = queues.get(key);
+    return queue == null ? 0 : queue.size();
+  }
+
+  /** Removes the oldest item of the next key and returns it; null if there is none. */
+  public @Nullable T poll() {
+    if (queues.isEmpty()) {
+      return null;
+    }
+    String key = queues.keySet().iterator().next();
+    Queue<T> queue = Objects.requireNonNull(queues.remove(key));
+    T item = queue.remove();
+    if (!queue.isEmpty()) {
+      queues.put(key, queue);
+    }
+    return item;
+  }
+
+  public void clear() {
+    queues.clear();
+  }
+}

@@ -1,0 +1,102 @@
+package org.raftbroker.raft;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
+import java.util.function.ToIntFunction;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.AppendBatch;
+import org.raftbroker.raft.command.Command.ApplyRetention;
+import org.raftbroker.raft.command.Command.CommandBatch;
+import org.raftbroker.raft.command.Command.SubjectCommand;
+
+/**
+ * Estimates the heap and time that commands take to apply, beyond what their size in the log shows.
+ * The unit is one group's update for one subject: about 1 KiB and 10 microseconds. A subject's
+ * first group is free, because the entry size limits already bound it. Any thread; never blocks.
+ *
+ * @param fanOut see {@code ShardReader.fanOut}; 0 on a node without a replica
+ * @param shards the number of shards that may apply entries on this node at the same time
+ * @param isFinalized whether all nodes split a submission that the leader rejects
+ */
+record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSupplier isFinalized) {
+  private static final int NODE_BUDGET = 8_192;
+  private static final int MIN_BUDGET = 1_024;
+
+  /** Version 1.1 cannot split a submission, so only those that endanger the heap are rejected. */
+  private static final int MIXED_VERSION_LIMIT = 65_536;
+
+  /** Further messages of a subject need no more heap and no disk reads. */
+  private static final int REPEATS_PER_UNIT = 8;
+
+  /** Each update copies the subject's name several times. */
+  private static final int NAME_BYTES_PER_UNIT = 128;
+
+  /** Returns the cost at which a submission or an entry is full. */
+  int budget() {
+    return Math.max(MIN_BUDGET, NODE_BUDGET / shards.getAsInt());
+  }
+
+  /** Returns whether a submission must be split. The margin covers senders with outdated groups. */
+  boolean exceedsLimit(List<Subject> subjects) {
+    int limit = isFinalized.getAsBoolean() ? 2 * budget() : MIXED_VERSION_LIMIT;
+    return subjects.size() > 1 && meter().add(subjects, limit) < subjects.size();
+  }
+
+  /** Returns the subjects whose groups a command may update, once per message or subcommand. */
+  static List<Subject> subjects(Command command) {
+    if (command instanceof AppendBatch batch) {
+      return batch.messages().stream().map(NewMessage::subject).toList();
+    }
+    if (command instanceof CommandBatch batch) {
+      return batch.commands().stream().flatMap(one -> subjects(one).stream()).toList();
+    }
+    if (command instanceof ApplyRetention retention) {
+      return retention.subjects();
+    }
+    return command instanceof SubjectCommand one ? List.of(one.subject()) : List.of();
+  }
+
+  Meter meter() {
+    return new Meter();
+  }
+
+  /** Adds up the cost of one submission. Not thread-safe. */
+  final class Meter {
+    private final Map<Subject, Integer> groupsBySubject = new HashMap<>();
+    private long repeats;
+    private long units;
+
+    /** Adds subjects until the total exceeds {@code max}, and returns how many fitted. */
+    int add(List<Subject> subjects, int max) {
+      for (int i = 0; i < subjects.size(); i++) {
+        add(subjects.get(i));
+        if (total() > max) {
+          return i;
+        }
+      }
+      return subjects.size();
+    }
+
+    private void add(Subject subject) {
+      Integer known = groupsBySubject.get(subject);
+      if (known != null) {
+        repeats += known;
+        return;
+      }
+      int groups = fanOut.applyAsInt(subject) - 1;
+      if (groups >= 0) {
+        groupsBySubject.put(subject, groups);
+        units += groups * (1L + subject.utf8().length / NAME_BYTES_PER_UNIT);
+      }
+    }
+
+    long total() {
+      return units + repeats / REPEATS_PER_UNIT;
+    }
+  }
+}

@@ -1,0 +1,217 @@
+package org.raftbroker.raft;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.Tenants;
+
+/**
+ * The requests that wait for a submission: one FIFO lane per tenant, served round-robin. A subject
+ * is in exactly one lane, so its requests keep their order. Guarded by the lock of its {@link
+ * GroupCommit}.
+ */
+final class RequestQueue {
+  /** Limits the work of one apply: unlike a message, a command may have to search the store. */
+  private static final int MAX_BATCH_COMMANDS = 256;
+
+  private static final int UNLIMITED = Integer.MAX_VALUE;
+
+  private final GroupCommitConfig config;
+  private final ApplyCost cost;
+
+  // In serving order. No lane is empty.
+  private final Map<String, Lane> lanes = new LinkedHashMap<>();
+  private Tenants tenants = Tenants.NONE;
+  private int messages;
+  private long bytes;
+
+  private static final class Lane {
+    final Deque<Request> requests = new ArrayDeque<>();
+    long bytes;
+
+    // Learned from the leader's rejections, because a node without a replica knows no groups. A
+    // limited lane gets batches of its own, so that the next rejection affects no other tenant.
+    int maxBatchSize = UNLIMITED;
+  }
+
+  /** The requests for one submission: only messages, or only commands. */
+  final class Selection {
+    final List<Request> requests = new ArrayList<>();
+    int bytes;
+
+    /** Whether its apply cost, rather than its size, has filled it. */
+    boolean isCostly;
+
+    private final ApplyCost.Meter meter = cost.meter();
+    private int size;
+
+    /** Takes requests from a lane until it is empty or the next one does not fit. */
+    private void fillFrom(Lane lane) {
+      isCostly |= lane.maxBatchSize != UNLIMITED;
+      while (!lane.requests.isEmpty() && hasRoom(lane.requests.element())) {
+        Request next = lane.requests.element();
+        List<Subject> subjects = next.subjects();
+        int affordable = subjects.isEmpty() ? 1 : meter.add(subjects, cost.budget());
+        int fitting = Math.min(affordable, lane.maxBatchSize - size);
+        if (fitting < next.size()) {
+          isCostly = true;
+          if (requests.isEmpty()) {
+            List<Request> parts = remove(lane).split(i -> i % Math.max(1, fitting) == 0);
+            add(parts.subList(1, parts.size()), true);
+            take(parts.get(0));
+          }
+          return;
+        }
+        take(remove(lane));
+      }
+    }
+
+    private boolean hasRoom(Request next) {
+      boolean isPublish = next.command() == null;
+      return requests.isEmpty()
+          || (isPublish == (requests.get(0).command() == null)
+              && bytes + next.bytes() <= config.maxBatchBytes()
+              && size + next.size()
+                  <= (isPublish ? config.maxBatchMessages() : MAX_BATCH_COMMANDS));
+    }
+
+    private void take(Request request) {
+      requests.add(request);
+      bytes += request.bytes();
+      size += request.size();
+    }
+  }
+
+  RequestQueue(GroupCommitConfig config, ApplyCost cost) {
+    this.config = config;
+    this.cost = cost;
+  }
+
+  boolean isEmpty() {
+    return lanes.isEmpty();
+  }
+
+  int messages() {
+    return messages;
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  /** Assigns all requests to new lanes if the tenants have changed. */
+  void use(Tenants current) {
+    List<Request> reassigned = current.equals(tenants) ? List.of() : removeWhile(request -> true);
+    tenants = current;
+    add(reassigned, false);
+  }
+
+  /**
+   * Returns whether a request's tenant may add bytes. Its own backlog counts twice, so it always
+   * leaves room for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998).
+   *
+   * @param otherBytes the bytes to add, and those in flight
+   */
+  boolean admits(Request request, long otherBytes, long limit) {
+    if (tenants.isEmpty()) {
+      return bytes + otherBytes <= limit;
+    }
+    Lane own = lanes.get(request.tenant(tenants));
+    long room = limit - otherBytes - (own == null ? 0 : own.bytes);
+    // An idle shard accepts a request of any size, which must not lock other tenants out.
+    return bytes <= room
+        || lanes.values().stream().mapToLong(lane -> Math.min(lane.bytes, limit / 2)).sum() <= room;
+  }
+
+  void add(List<Request> requests, boolean inFront) {
+    List<Request> parts = tenants.isEmpty() ? requests : splitByTenant(requests);
+    for (int i = 0; i < parts.size(); i++) {
+      Request request = parts.get(inFront ? parts.size() - 1 - i : i);
+      Lane lane = lanes.computeIfAbsent(request.tenant(tenants), tenant -> new Lane());
+      if (inFront) {
+        lane.requests.addFirst(request);
+      } else {
+        lane.requests.addLast(request);
+      }
+      lane.bytes += request.bytes();
+      bytes += request.bytes();
+      messages += request.messages().size();
+    }
+  }
+
+  private List<Request> splitByTenant(List<Request> requests) {
+    List<Request> parts = new ArrayList<>(requests.size());
+    for (Request request : requests) {
+      IntFunction<String> tenantAt = i -> tenants.nameOf(request.messages().get(i).subject());
+      parts.addAll(request.split(i -> !tenantAt.apply(i).equals(tenantAt.apply(i - 1))));
+    }
+    return parts;
+  }
+
+  /** Halves the next batches of the tenants in a rejected batch, which must be queued again. */
+  void shrinkBatches(List<Request> rejected) {
+    int half = Math.max(1, rejected.stream().mapToInt(Request::size).sum() / 2);
+    for (Request request : rejected) {
+      Objects.requireNonNull(lanes.get(request.tenant(tenants))).maxBatchSize = half;
+    }
+  }
+
+  /** Removes the requests for the next submission: at least one, unless the queue is empty. */
+  Selection select() {
+    Selection selection = new Selection();
+    while (!lanes.isEmpty() && !selection.isCostly) {
+      String tenant = lanes.keySet().iterator().next();
+      Lane lane = Objects.requireNonNull(lanes.get(tenant));
+      boolean isFirst = selection.requests.isEmpty();
+      if (isFirst || lane.maxBatchSize == UNLIMITED) {
+        selection.fillFrom(lane);
+      }
+      if (lane.requests.isEmpty()) {
+        lanes.remove(tenant);
+        continue;
+      }
+      if (isFirst) { // otherwise it has not had a full turn yet
+        lanes.remove(tenant);
+        lanes.put(tenant, lane);
+        lane.maxBatchSize =
+            lane.maxBatchSize >= config.maxBatchMessages()
+                ? UNLIMITED
+                : lane.maxBatchSize + 1 + lane.maxBatchSize / 8;
+      }
+      break;
+    }
+    return selection;
+  }
+
+  /** Removes requests from the front of each lane while they match, and returns them. */
+  List<Request> removeWhile(Predicate<Request> matches) {
+    List<Request> removed = new ArrayList<>();
+    for (Lane lane : lanes.values()) {
+      while (!lane.requests.isEmpty() && matches.test(lane.requests.element())) {
+        removed.add(remove(lane));
+      }
+    }
+    lanes.values().removeIf(lane -> lane.requests.isEmpty());
+    return removed;
+  }
+
+  void forEach(Consumer<Request> action) {
+    lanes.values().forEach(lane -> lane.requests.forEach(action));
+  }
+
+  private Request remove(Lane lane) {
+    Request request = lane.requests.remove();
+    lane.bytes -= request.bytes();
+    bytes -= request.bytes();
+    messages -= request.messages().size();
+    return request;
+  }
+}
