@@ -409,20 +409,34 @@ def cert_manager_renewal(_):
 
 
 def upgrade_and_rollback(installation):
-    """Old, new, old, new, finalize. Comes last, because the old image cannot run afterwards."""
-    old = installation.file.read_text()
-    new = old + {"helm": "image: {tag: next}\n", "kustomize": "images: [{name: raftbroker, newTag: next}]\n"}[installation.tool]
-    level = json.loads(brokerctl("--output json cluster"))["upgrade"]["targetLevel"]
+    """Old, new, old, new, finalize. Installs a new cluster with the image and the manifests of the previous release."""
+    previous = shell(f"{ROOT}/testing/previous-release --tarball").strip()
+    old_version = shell(f"sed -n 's/^appVersion: //p' {previous}/deploy/Chart.yaml").strip()
+
+    def use_manifests(sources):
+        shell(f"rm -r deploy && cp -r {sources}/deploy .")
+
+    def old_nodes():
+        return await_nodes(3).split().count(old_version)
 
     def upgrade():
-        installation.apply(new)
-        require(await_nodes(3).count("-next") == 3, "a node has the old version")
+        use_manifests(ROOT)
+        page(f"{installation.tool} apply")
+        require(old_nodes() == 0, "a node has the old version")
         wait_until("the cluster offers a rollback", lambda: "rollback possible until" in brokerctl("cluster"))
 
+    shell("kubectl delete namespace raftbroker shop --ignore-not-found")
+    page("namespace")
+    page("certificates")
+    use_manifests(previous)
+    installation.apply(PAGE[f"{installation.tool} file"])
+    start_application()
+    level = json.loads(brokerctl("--output json cluster"))["upgrade"]["targetLevel"]
+
     upgrade()
-    installation.file.write_text(old)
+    use_manifests(previous)
     page("helm rollback" if installation.tool == "helm" else "kustomize apply")
-    require("-next" not in await_nodes(3), "a node has the new version")
+    require(old_nodes() == 3, "a node has the new version")
     upgrade()
     page("finalize")
     require(f"feature level {level + 1}" in await_nodes(3), "the level has not risen")
@@ -435,7 +449,7 @@ STEPS += [reinstall, backup_and_restore, bad_update, grow, production, cert_mana
 def main(tool, *names):
     by_name = {step.__name__: step for step in STEPS}
     if not set(names) <= set(by_name):
-        sys.exit(f"the steps are {', '.join(by_name)}; begin with install, grow or production")
+        sys.exit(f"the steps are {', '.join(by_name)}; begin with install, grow, production or upgrade_and_rollback")
     WORK.mkdir(exist_ok=True)
     shell(f"cp -r {ROOT}/deploy .")
     installation = Installation(tool)

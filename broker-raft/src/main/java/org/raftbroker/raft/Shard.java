@@ -40,9 +40,9 @@ public interface Shard extends ShardQueries {
   }
 
   /**
-   * Publishes messages that all belong to this shard, or did before a split. Their ids rise in list
-   * order, and are above those of earlier calls on this node. Completes when a majority has fsynced
-   * them and the leader has applied them.
+   * Publishes messages that all belong to this shard, or did before a split. Each subject's ids
+   * rise in list order, and are above those of earlier calls on this node. Completes when a
+   * majority has fsynced them and the leader has applied them.
    *
    * @param messages at least one
    * @return one id for each message; for an idempotency key that was used before, the id of its

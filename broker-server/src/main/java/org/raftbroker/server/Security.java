@@ -1,9 +1,9 @@
 package org.raftbroker.server;
 
-import java.util.Map;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -89,8 +89,9 @@ final class Security {
 
   private void count() throws InterruptedException, ExecutionException {
     // Not part of the measured time, because it may wait for an election.
-Map<String, Long> deadLetterBytes = groups.deadLetterBytes(quotas.limitedPrefixes()).get();
-long begin = System.nanoTime(); quotas.count(shards, deadLetterBytes);
+    Map<String, Long> deadLetterBytes = groups.deadLetterBytes(quotas.limitedPrefixes()).get();
+    long begin = System.nanoTime();
+    quotas.count(shards, deadLetterBytes);
     TimeUnit.NANOSECONDS.sleep(COUNT_PAUSE_FACTOR * (System.nanoTime() - begin));
   }
 

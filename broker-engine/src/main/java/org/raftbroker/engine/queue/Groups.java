@@ -1,6 +1,5 @@
 package org.raftbroker.engine.queue;
 
-import org.raftbroker.time.FairLimiter;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
 
@@ -60,6 +59,7 @@ import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.FairLimiter;
 
 /**
  * The cluster's groups. A change goes to shard 0 first, and is then copied to the others. If a node
@@ -415,7 +415,10 @@ public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings)
   }
 
   /** Returns the bytes of dead letters in all shards, per subject prefix. */
-  public CompletableFuture<Map<String, Long>> deadLetterBytes(List<String> prefixes) { if (prefixes.isEmpty()) { return completedFuture(Map.of()); }
+  public CompletableFuture<Map<String, Long>> deadLetterBytes(List<String> prefixes) {
+    if (prefixes.isEmpty()) {
+      return completedFuture(Map.of());
+    }
     return askAll(
             () ->
                 GroupRequest.newBuilder()

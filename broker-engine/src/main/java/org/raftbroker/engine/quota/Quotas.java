@@ -5,11 +5,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -90,9 +88,14 @@ public final class Quotas {
   }
 
   /** Returns the subject prefixes of the tenants that have a quota of stored bytes. */
-public List<String> limitedPrefixes() { return policy.get().stored().getTenantsList().stream().filter(tenant -> tenant.getMaxStoredBytes() > 0).flatMap(tenant -> Policy.prefixes(tenant).stream()).toList(); }
+  public List<String> limitedPrefixes() {
+    return policy.get().stored().getTenantsList().stream()
+        .filter(tenant -> tenant.getMaxStoredBytes() > 0)
+        .flatMap(tenant -> Policy.prefixes(tenant).stream())
+        .toList();
+  }
 
-private Usage usage(Tenant tenant) {
+  private Usage usage(Tenant tenant) {
     return usageByTenant.computeIfAbsent(tenant.getName(), name -> new Usage(nanos));
   }
 
@@ -102,14 +105,13 @@ private Usage usage(Tenant tenant) {
    *
    * @param deadLetterBytes for each of the {@link #limitedPrefixes}
    */
-  public void count(
-      Shards shards, Map<String, Long> deadLetterBytes)
+  public void count(Shards shards, Map<String, Long> deadLetterBytes)
       throws InterruptedException, ExecutionException {
     List<Tenant> tenants = policy.get().stored().getTenantsList();
     usageByTenant
         .keySet()
         .retainAll(tenants.stream().map(Tenant::getName).collect(Collectors.toSet()));
-    
+
     for (Tenant tenant : tenants) {
       Set<Subject> subjects = new HashSet<>();
       long bytes = 0;

@@ -3,9 +3,11 @@ package org.raftbroker.storage.rocksdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.raftbroker.storage.rocksdb.EntryWriter.entry;
 
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -577,5 +579,29 @@ final class RocksShardStoreTest {
 
   private static byte[] text(String text) {
     return text.getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** Each short read opened an iterator, which loads a block of every uncompacted file. */
+  @Test
+  void aShortReadLoadsOnlyTheFileThatHasTheMessage() throws IOException {
+    Path counters = Path.of("/proc/thread-self/io");
+    assumeTrue(Files.isReadable(counters), "needs the I/O counters of Linux");
+    Random random = new Random(1);
+    byte[] body = new byte[200_000];
+    for (int file = 0; file < 3; file++) {
+      random.nextBytes(body);
+      entry(store, 1).append(ORDERS, body).append(INVOICES, body).write();
+      store.db.flush();
+    }
+    store.reader().read(ORDERS, 1, 1); // loads classes and indexes
+    long before = bytesRead(counters);
+
+    assertThat(store.reader().read(INVOICES, 1, 1)).hasSize(1);
+
+    assertThat(bytesRead(counters) - before).isLessThan(2L * body.length);
+  }
+
+  private static long bytesRead(Path counters) throws IOException {
+    return Long.parseLong(Files.readAllLines(counters).get(0).replace("rchar: ", ""));
   }
 }

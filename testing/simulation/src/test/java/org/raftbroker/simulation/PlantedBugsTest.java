@@ -78,10 +78,7 @@ final class PlantedBugsTest {
         "a paused group continues"),
     NO_STOP(DISPATCH + "OrderedQueue", "cursor.isStopped() ||", "", "a stopped subject continues"),
     SUBJECTS_HAVE_NO_LIMIT(
-        DISPATCH + "MemoryBudget",
-        "2 * freeBytes",
-        "(1L << 30)",
-        "too many subjects"),
+        DISPATCH + "MemoryBudget", "2 * freeBytes", "(1L << 30)", "too many subjects"),
     A_NEW_SHARD_DOES_NOT_WAIT(
         "broker-raft/src/main/java/org/raftbroker/raft/GroupCommit",
         "child.awaitsParent = true;",

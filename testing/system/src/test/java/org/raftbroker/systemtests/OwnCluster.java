@@ -54,6 +54,10 @@ final class OwnCluster
     return add(LocalCluster.startEach(spec, directory, logs, settings));
   }
 
+  LocalCluster startBuild(Path launcher, ClusterSpec spec, Path directory) {
+    return add(LocalCluster.startBuild(launcher, spec, directory, logs));
+  }
+
   LocalCluster startAt(List<NodePlace> places, ClusterSpec spec, Path directory) {
     return add(LocalCluster.startAt(places, spec, directory, logs));
   }

@@ -41,7 +41,10 @@ import org.raftbroker.systemtests.workers.WorkCheck;
 import org.raftbroker.systemtests.workers.WorkEvent;
 import org.raftbroker.systemtests.workers.WorkerProcess;
 
-/** An operator upgrades to the {@link NextVersion}, rolls back, upgrades again, and finalizes. */
+/**
+ * An operator upgrades from the previous release, built from git history, to this build, rolls
+ * back, upgrades again, and finalizes.
+ */
 @Tag("system")
 @Tag("slow")
 class RollingUpgradeTest {
@@ -60,12 +63,14 @@ class RollingUpgradeTest {
   @TempDir Path directory;
 
   private LocalCluster cluster;
+  private Path old;
   private int oldLevel;
   private int nextLevel;
 
   @BeforeEach
-  void startCluster() {
-    cluster = own.start(new ClusterSpec(3, 1, SMALL_LOG), directory);
+  void startCluster() throws IOException, InterruptedException {
+    old = Path.of(Shell.run("testing/previous-release"), "bin", "broker-server");
+    cluster = own.startBuild(old, new ClusterSpec(3, 1, SMALL_LOG), directory);
     await().atMost(BOUND).until(() -> hasReachedItsLevel(cluster.describeCluster(1)));
     oldLevel = cluster.describeCluster(1).getLevel();
     nextLevel = oldLevel + 1;
@@ -77,9 +82,11 @@ class RollingUpgradeTest {
   }
 
   @Test
-  void clientsNoticeNothingAndTheWayBackEndsWithFinalizing(TestReporter reporter) throws Exception {
-    Path old = ServerProgram.launcher();
-    Path next = NextVersion.build(Repository.ROOT, directory.resolve("next"));
+  void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
+    Path next = ServerProgram.launcher();
+    // With these, the new version would write log entries that the old one cannot read.
+    brokerctl("tenants set shop --subjects 'orders.>' --max-stored 1GiB");
+    brokerctl("retention set 'orders.>' --remove-settled --yes");
     List<String> nodes = Stream.of(1, 2, 3).map(this::address).toList();
     try (BrokerClient client =
             BrokerClient.builder(nodes.toArray(String[]::new)).timeout(BOUND).build();
@@ -93,34 +100,27 @@ class RollingUpgradeTest {
       replace(next, 2, 3);
       await().atMost(BOUND).until(() -> cluster.describeCluster(1).getFinalizeAtMillis() > 0);
       assertThat(brokerctl("cluster"))
-          .contains(
-              "all members support level " + nextLevel + "; rollback possible until 2",
-              NextVersion.SUFFIX);
-      assertThatThrownBy(() -> client.reserve(NextVersion.SUBJECT, 1).join())
-          .hasMessageContaining("brokerctl cluster finalize");
+          .contains("all members support level " + nextLevel + "; rollback possible until 2");
 
       replaceAfterTheLogIsGone(1, old, client);
       replace(old, 2, 3);
       assertThat(brokerctl("cluster"))
           .contains("feature level " + oldLevel)
-          .doesNotContain("rollback", NextVersion.SUFFIX);
+          .doesNotContain("rollback");
 
       replace(next, 1, 2, 3);
       stop(cluster.node(3));
       assertThat(brokerctl("cluster finalize --yes"))
           .isEqualTo("the cluster has feature level " + nextLevel);
-      assertEnds(cluster.node(3), old, "cannot continue"); // its disk does not know the level yet
+      assertEnds(cluster.node(3), "cannot continue"); // its disk does not know the level yet
       start(3, next);
-      await()
-          .atMost(BOUND)
-          .ignoreExceptions()
-          .untilAsserted(() -> client.reserve(NextVersion.SUBJECT, 1).join());
+      await().atMost(BOUND).until(() -> cluster.describeCluster(3).getLevel() == nextLevel);
 
       load.awaitAcknowledged(100, BOUND);
       Ending.good(load, reporter);
       orders.assertAllHandledInOrder();
     }
-    assertRefused(cluster.node(3), old);
+    assertRefused(cluster.node(3));
   }
 
   private void replace(Path version, int... nodes) {
@@ -154,16 +154,16 @@ class RollingUpgradeTest {
         .formatted(nextLevel, oldLevel);
   }
 
-  private void assertEnds(BrokerProcess node, Path old, String how) {
+  private void assertEnds(BrokerProcess node, String how) {
     node.install(old);
     node.start();
     assertThat(node.awaitEnd(BOUND)).isEqualTo(1);
     assertThat(node.log()).containsPattern(how + ".*" + tooOld());
   }
 
-  private void assertRefused(BrokerProcess node, Path old) {
+  private void assertRefused(BrokerProcess node) {
     stop(node);
-    assertEnds(node, old, "cannot start");
+    assertEnds(node, "cannot start");
 
     DirectoryTree.delete(node.place().dataDirectory());
     node.start();

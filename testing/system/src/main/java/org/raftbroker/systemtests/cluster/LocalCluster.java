@@ -128,6 +128,22 @@ public final class LocalCluster implements AutoCloseable {
             n -> spec.settings() + settings.apply(n)));
   }
 
+  /** Starts nodes of another build on the loopback interface and waits until all are ready. */
+  public static LocalCluster startBuild(
+      Path launcher, ClusterSpec spec, Path directory, Path logs) {
+    PortBlock ports = PortBlock.reserve();
+    LocalCluster cluster =
+        new LocalCluster(
+            spec,
+            ports,
+            localPlaces(spec, ports, directory),
+            directory,
+            logs,
+            n -> spec.settings());
+    cluster.processes.forEach(node -> node.install(launcher));
+    return started(cluster);
+  }
+
   private static List<NodePlace> localPlaces(ClusterSpec spec, PortBlock ports, Path directory) {
     return IntStream.rangeClosed(1, spec.nodes())
         .mapToObj(n -> NodePlace.local(n, ports, directory))
