@@ -26,7 +26,17 @@ public final class FairLimiter {
     this.maxWaitingPerKey = maxWaitingPerKey;
   }
 
-  /** Works like {@link #compose}, but holds the permit only while the task runs. */
+  /**
+   * Works like {@link #compose}, but releases the permit as soon as the task returns its future.
+   */
+  public <T extends @Nullable Object> CompletableFuture<T> start(
+      String key, Supplier<CompletableFuture<T>> task) {
+    return supply(key, () -> new Started<>(task.get())).thenCompose(Started::result);
+  }
+
+  private record Started<T extends @Nullable Object>(CompletableFuture<T> result) {}
+
+  /** Works like {@link #compose} for a synchronous task. */
   public <T extends @Nullable Object> CompletableFuture<T> supply(String key, Supplier<T> task) {
     return compose(key, () -> CompletableFuture.completedFuture(task.get()));
   }

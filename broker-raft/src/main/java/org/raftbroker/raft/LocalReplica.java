@@ -197,17 +197,15 @@ final class LocalReplica implements ShardQueries {
 
   private <T extends @Nullable Object> CompletableFuture<T> inLane(
       String lane, Supplier<CompletableFuture<T>> read) {
-    return diskReads
-        .supply(
-            lane,
-            () -> {
-              try {
-                return read.get();
-              } catch (StoreException e) {
-                throw stopped(e);
-              }
-            })
-        .thenCompose(started -> started);
+    return diskReads.start(
+        lane,
+        () -> {
+          try {
+            return read.get();
+          } catch (StoreException e) {
+            throw stopped(e);
+          }
+        });
   }
 
   private static BrokerException stopped(StoreException e) {

@@ -84,7 +84,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
 
   private CompletableFuture<MatchResponse> inTurn(
       SubjectPattern pattern, Supplier<CompletableFuture<MatchResponse>> read) {
-    return readTurns.supply(tenantOf(pattern), read).thenCompose(started -> started);
+    return readTurns.start(tenantOf(pattern), read);
   }
 
   private String tenantOf(SubjectPattern pattern) {
