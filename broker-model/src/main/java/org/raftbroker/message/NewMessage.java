@@ -1,7 +1,9 @@
 package org.raftbroker.message;
 
 import com.google.protobuf.ByteString;
+import java.util.Collections;
 import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,8 +27,17 @@ public record NewMessage(
   /** The largest body that any configuration of a node allows. */
   public static final int MAX_BODY_BYTES = 8 << 20;
 
+  private static final int FEW_HEADERS = 32;
+
+  /** An estimate for a map entry and its two strings, without their characters. */
+  private static final int HEADER_BYTES = 128;
+
   public NewMessage {
-    headers = Map.copyOf(headers);
+    // Map.copyOf takes quadratic time for keys whose hash codes collide.
+    headers =
+        headers.size() <= FEW_HEADERS
+            ? Map.copyOf(headers)
+            : Collections.unmodifiableMap(new TreeMap<>(headers));
   }
 
   /** Creates a message without a condition and a delay. */
@@ -46,12 +57,24 @@ public record NewMessage(
   public int weight() {
     int chars = subject.name().length();
     for (Map.Entry<String, String> header : headers.entrySet()) {
-      chars += header.getKey().length() + header.getValue().length() + 8;
+      chars += header.getKey().length() + header.getValue().length();
     }
     if (idempotency != null) {
       chars += idempotency.key().length() + 8;
     }
-    return body.size() + UTF8_BYTES_PER_CHAR * chars + 64;
+    return body.size() + UTF8_BYTES_PER_CHAR * chars + HEADER_BYTES * headers.size() + 64;
+  }
+
+  /** Returns this message with a body that does not refer to a larger buffer. */
+  public NewMessage withCopiedBody() {
+    return new NewMessage(
+        subject,
+        ByteString.copyFrom(body.asReadOnlyByteBuffer()),
+        expirationSeconds,
+        headers,
+        idempotency,
+        expectedLastId,
+        deliverAfterMillis);
   }
 
   /** A publisher's own name for a publish; a repeat within the window is recognised. */

@@ -303,7 +303,7 @@ public final class BrokerNode {
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
     watch("http", http.connections());
-    metrics.watchUnread(broker.unread()::bytes);
+    metrics.watchUnread(grpc::unreadBytes);
   }
 
   private void watch(String port, ConnectionLimit connections) {

@@ -32,6 +32,7 @@ public final class Policy {
   private final Map<String, Tenant> tenantByPrefix = new HashMap<>();
 
   private final Tenants tenants;
+  private final Map<String, String> clientByName = new HashMap<>();
 
   private record Grant(Action action, SubjectPattern subjects) {}
 
@@ -72,6 +73,19 @@ public final class Policy {
     String after = prefixes.ceilingKey(prefix);
     return (before != null && prefix.startsWith(before))
         || (after != null && after.startsWith(prefix));
+    grantsByName.forEach(
+        (name, grants) -> {
+          List<String> clients =
+              grants.stream()
+                  .map(
+                      grant -> {
+                        Tenant tenant = tenantOf(Subject.accepted(grant.subjects.prefix()));
+                        return tenant == null ? name : "tenant:" + tenant.getName();
+                      })
+                  .distinct()
+                  .toList();
+          clientByName.put(name, clients.size() == 1 ? clients.get(0) : name);
+        });
   }
 
   /** Decodes the policy of a cluster map. */
@@ -112,6 +126,22 @@ public final class Policy {
   /** Returns the owner of an API key, even of an expired one; null if it is unknown or revoked. */
   public @Nullable Principal ownerOf(ByteString keyHash) {
     return principalByKeyHash.get(keyHash);
+  }
+
+  /**
+   * Returns the name under which a principal gets its share of a node's resources: the name that
+   * its permissions were granted to, or the tenant if they all lie within one. Only an
+   * administrator can create such names, so obtaining more tokens or certificates does not yield
+   * more shares.
+   */
+  public String clientOf(Principal who) {
+    for (String name : who.names()) {
+      String client = clientByName.get(name);
+      if (client != null) {
+        return client;
+      }
+    }
+    return who.isUnrestricted() ? who.name() : "unauthorized";
   }
 
   /** Returns whether a single permission allows the action on all of the subjects. */

@@ -128,8 +128,12 @@ public final class Relay {
 
   /** Returns whether to read the worker's next request. */
   public boolean acceptsMore() {
-    return client.isReady()
-        && links.stream().mapToInt(ShardLink::unansweredBytes).sum() < MAX_UNANSWERED_BYTES;
+    return client.isReady() && unansweredBytes() < MAX_UNANSWERED_BYTES;
+  }
+
+  /** Returns the heap bytes of the settlements that wait for a leader's response. */
+  public int unansweredBytes() {
+    return links.stream().mapToInt(ShardLink::unansweredBytes).sum();
   }
 
   public void drain() {

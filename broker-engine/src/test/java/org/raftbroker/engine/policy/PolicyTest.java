@@ -49,6 +49,26 @@ final class PolicyTest {
   }
 
   @Test
+  void moreCredentialsDoNotYieldMoreShares() throws IOException {
+    Policy policy =
+        after(
+            KEY,
+            GRANT,
+            TENANT,
+            "grant {principal: 'cert:a' actions: FETCH subjects: 'acme.a.>'}",
+            "grant {principal: 'sso.groups:ops' actions: FETCH subjects: '>'}");
+
+    assertThat(
+            Stream.of(
+                List.of("key:shop"),
+                List.of("cert:a"),
+                List.of("sso:alice", "sso.groups:ops"),
+                List.of("sso:eve")))
+        .map(names -> policy.clientOf(Principal.named(names, Long.MAX_VALUE)))
+        .containsExactly("key:shop", "tenant:acme", "sso.groups:ops", "unauthorized");
+  }
+
+  @Test
   void retriesChangeNothing() throws IOException {
     assertThat(after(KEY, KEY, GRANT, GRANT, TENANT, TENANT).stored())
         .isEqualTo(after(KEY, GRANT, TENANT).stored());

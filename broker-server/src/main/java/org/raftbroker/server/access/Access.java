@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
@@ -23,9 +24,9 @@ public final class Access {
   final InstantSource clock;
   final Set<Runnable> streamChecks = ConcurrentHashMap.newKeySet();
 
-  private final boolean isSecured;
+  final boolean isSecured;
   private final Tokens tokens;
-  private final CompletableFuture<Caller> anyone;
+  private final AuditLog audit = new AuditLog(System::nanoTime);
 
   /** Creates the access of a node. Unless it is secured, every caller may do everything. */
   public Access(boolean isSecured, CurrentPolicy policy, Tokens tokens, InstantSource clock) {
@@ -33,8 +34,12 @@ public final class Access {
     this.policy = policy;
     this.tokens = tokens;
     this.clock = clock;
-    this.anyone = CompletableFuture.completedFuture(new Caller(Principal.ANYONE, this));
+
     policy.watch(this::checkStreams);
+  }
+
+  public AuditLog audit() {
+    return audit;
   }
 
   /**
@@ -43,23 +48,26 @@ public final class Access {
    *
    * @param authorization the header of this name; null if there is none
    * @param holder of the verified certificate; null if there is none
+   * @param address the client's IP address
    */
   public CompletableFuture<Caller> authenticate(
-      @Nullable String authorization, @Nullable PeerIdentity holder) {
+      @Nullable String authorization, @Nullable PeerIdentity holder, String address) {
     if (!isSecured) {
-      return anyone;
+      return CompletableFuture.completedFuture(caller(Principal.ANYONE, address));
     }
     try {
       if (authorization == null) {
-        return CompletableFuture.completedFuture(caller(principal(holder)));
+        return CompletableFuture.completedFuture(caller(principal(holder), address));
       }
       if (!authorization.regionMatches(true, 0, SCHEME, 0, SCHEME.length())) {
         throw missing();
       }
       String token = authorization.substring(SCHEME.length());
       return token.startsWith(KEY_PREFIX)
-          ? CompletableFuture.completedFuture(caller(ownerOf(token)))
-          : tokens.principal(token).thenApply(this::caller);
+          ? CompletableFuture.completedFuture(caller(ownerOf(token), address))
+          : tokens
+              .principal(token, address)
+              .thenApply(principal -> caller(principal, address, tokens.withdrawal(token)));
     } catch (BrokerException refusal) {
       return CompletableFuture.failedFuture(refusal.wrapped());
     }
@@ -95,11 +103,15 @@ public final class Access {
     return owner;
   }
 
-  private Caller caller(Principal principal) {
+  private Caller caller(Principal principal, String address) {
+    return caller(principal, address, () -> false);
+  }
+
+  private Caller caller(Principal principal, String address, BooleanSupplier isWithdrawn) {
     if (!principal.isUnrestricted()) {
       requirePolicy();
     }
-    Caller caller = new Caller(principal, this);
+    Caller caller = new Caller(principal, address, isWithdrawn, this);
     caller.requireUnexpired(Reason.CREDENTIAL_INVALID);
     return caller;
   }

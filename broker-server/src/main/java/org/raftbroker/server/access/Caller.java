@@ -4,6 +4,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
@@ -16,8 +17,17 @@ import org.raftbroker.proto.admin.Action;
 /**
  * A principal at this node. Each check uses the newest policy. Any thread; refusals are {@link
  * BrokerException}s.
+ *
+ * @param address the client's IP address, also behind a trusted proxy
+ * @param isWithdrawn whether the issuer has withdrawn the signing key of the caller's JWT
  */
-public record Caller(Principal principal, Access access) {
+public record Caller(
+    Principal principal, String address, BooleanSupplier isWithdrawn, Access access) {
+  /** Returns the name under which this caller gets its share of a node's resources. */
+  public String client() {
+    return access.isSecured ? access.policy.get().clientOf(principal) : address;
+  }
+
   public void require(Action action, Subject subject) {
     if (!principal.isUnrestricted()) {
       require(action, SubjectPattern.only(subject));
@@ -68,6 +78,7 @@ public record Caller(Principal principal, Access access) {
           public void run() {
             try {
               requireCredential();
+              requireSigningKey();
               permitted.run();
             } catch (BrokerException refusal) {
               if (access.streamChecks.remove(this)) {
@@ -88,6 +99,15 @@ public record Caller(Principal principal, Access access) {
       throw new BrokerException(
           Reason.CREDENTIAL_INVALID,
           principal.name() + " was revoked; create another key with \"brokerctl keys create\"");
+    }
+  }
+
+  private void requireSigningKey() {
+    if (isWithdrawn.getAsBoolean()) {
+      throw new BrokerException(
+          Reason.CREDENTIAL_EXPIRED,
+          "the signing key of the token of %s was withdrawn; continue with a new token"
+              .formatted(principal.name()));
     }
   }
 

@@ -151,15 +151,27 @@ final class Issuer {
       throw refusal("sub or exp is null");
     }
     List<String> names = new ArrayList<>(List.of(config.name() + ":" + claims.getSubject()));
+    boolean isEmailUnverified = String.valueOf(claims.getClaim("email_verified")).equals("false");
     claims
         .getClaims()
         .forEach(
             (claim, value) -> {
-              if (!JWTClaimsSet.getRegisteredNames().contains(claim)) {
-                addNames(config.name() + "." + claim, value, names);
+              if (!JWTClaimsSet.getRegisteredNames().contains(claim)
+                  && !(claim.equals("email") && isEmailUnverified)) {
+                addNames(config.name() + "." + escape(claim), value, names);
               }
             });
     return Principal.named(names, claims.getExpirationTime().toInstant().toEpochMilli());
+  }
+
+  /**
+   * Escapes dots, so that a claim "a.b" cannot pass for "b" nested in "a". Names that are qualified
+   * by a domain (RFC 7519, section 4.2) keep their dots.
+   */
+  private static String escape(String claim) {
+    return claim.contains("/") || claim.equals("kubernetes.io")
+        ? claim
+        : claim.replace("%", "%25").replace(".", "%2E");
   }
 
   private static void addNames(String path, @Nullable Object value, List<String> names) {
@@ -169,7 +181,8 @@ final class Issuer {
     } else if (value instanceof List<?> values) {
       values.forEach(each -> addNames(path, each, names));
     } else if (value instanceof Map<?, ?> nested) {
-      nested.forEach((claim, each) -> addNames(path + "." + claim, each, names));
+      nested.forEach(
+          (claim, each) -> addNames(path + "." + escape(String.valueOf(claim)), each, names));
     }
   }
 }

@@ -1,6 +1,10 @@
 package org.raftbroker.server.access;
 
+import com.google.common.base.Ticker;
+import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.HashMultiset;
+import com.google.common.collect.Multiset;
 import com.nimbusds.jwt.SignedJWT;
 import java.text.ParseException;
 import java.time.Duration;
@@ -10,11 +14,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.raftbroker.engine.policy.Principal;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -27,6 +31,7 @@ import org.raftbroker.message.Subject;
 public final class Tokens {
   private static final int THREADS = 2;
   private static final int MAX_WAITING = 512;
+  static final int MAX_WAITING_PER_ADDRESS = 64;
   private static final int MAX_REMEMBERED_BYTES = 4 << 20;
 
   /** A token is verified again after this time, because its issuer may have withdrawn the key. */
@@ -39,44 +44,93 @@ public final class Tokens {
           THREADS,
           10,
           TimeUnit.SECONDS,
-          new LinkedBlockingQueue<>(MAX_WAITING),
+          new LinkedBlockingQueue<>(),
           task -> new Thread(task, "tokens"));
-  private final ConcurrentMap<String, CompletableFuture<Principal>> known =
-      CacheBuilder.newBuilder()
-          .maximumWeight(MAX_REMEMBERED_BYTES)
-          .<String, CompletableFuture<Principal>>weigher((token, principal) -> token.length())
-          .expireAfterWrite(MEMORY)
-          .build()
-          .asMap();
+  private final Cache<String, Principal> valid;
+
+  // Guarded by this. Separate from the cache, so that forged tokens cannot evict valid ones.
+  private final Map<String, CompletableFuture<Principal>> pending = new HashMap<>();
+  private final Multiset<String> pendingAddresses = HashMultiset.create();
 
   public Tokens(List<IssuerConfig> configs, InstantSource clock) {
     for (IssuerConfig config : configs) {
       issuers.put(config.issuer(), new Issuer(config, clock));
     }
     threads.allowCoreThreadTimeOut(true);
+    valid =
+        CacheBuilder.newBuilder()
+            .maximumWeight(MAX_REMEMBERED_BYTES)
+            .<String, Principal>weigher((token, principal) -> token.length())
+            .expireAfterWrite(MEMORY)
+            .ticker(
+                new Ticker() {
+                  @Override
+                  public long read() {
+                    return TimeUnit.MILLISECONDS.toNanos(clock.millis());
+                  }
+                })
+            .build();
   }
 
   /** Returns the token's principal, which may have expired since it was verified. */
-  CompletableFuture<Principal> principal(String token) {
-    CompletableFuture<Principal> remembered = known.get(token);
-    if (remembered != null) {
-      return remembered;
+  CompletableFuture<Principal> principal(String token, String address) {
+    Principal cached = valid.getIfPresent(token);
+    return cached != null ? CompletableFuture.completedFuture(cached) : enqueue(token, address);
+  }
+
+  /**
+   * Returns a check of whether a verified token has become invalid. Each use starts a verification
+   * if one is due and reports the result of the previous one, so it must be polled.
+   */
+  BooleanSupplier withdrawal(String token) {
+    AtomicBoolean isWithdrawn = new AtomicBoolean();
+    return () -> {
+      var unused =
+          principal(token, "open streams")
+              .whenComplete(
+                  (principal, failure) -> {
+                    if (failure != null
+                        && BrokerException.reasonOf(failure) == Reason.CREDENTIAL_INVALID) {
+                      isWithdrawn.set(true);
+                    }
+                  });
+      return isWithdrawn.get();
+    };
+  }
+
+  private synchronized CompletableFuture<Principal> enqueue(String token, String address) {
+    CompletableFuture<Principal> running = pending.get(token);
+    if (running != null) {
+      return running;
     }
-    try {
-      CompletableFuture<Principal> verified =
-          CompletableFuture.supplyAsync(() -> verify(token), threads);
-      known.put(token, verified);
-      return verified.whenComplete(
-          (principal, refusal) -> {
-            if (refusal != null) {
-              known.remove(token, verified);
-            }
-          });
-    } catch (RejectedExecutionException e) {
-      throw new BrokerException(
-          Reason.ACCESS_UNAVAILABLE,
-          "too many new tokens wait for their check at this node; retry later");
+    if (pending.size() >= MAX_WAITING
+        || pendingAddresses.count(address) >= MAX_WAITING_PER_ADDRESS) {
+      return CompletableFuture.failedFuture(
+          new BrokerException(
+                  Reason.ACCESS_UNAVAILABLE,
+                  "too many new tokens are waiting for verification at this node; retry later")
+              .wrapped());
     }
+    CompletableFuture<Principal> verified =
+        CompletableFuture.supplyAsync(
+            () -> {
+              try {
+                Principal principal = verify(token);
+                valid.put(token, principal);
+                return principal;
+              } finally {
+                dequeue(token, address);
+              }
+            },
+            threads);
+    pending.put(token, verified);
+    pendingAddresses.add(address);
+    return verified;
+  }
+
+  private synchronized void dequeue(String token, String address) {
+    pending.remove(token);
+    pendingAddresses.remove(address);
   }
 
   private Principal verify(String text) {

@@ -4,6 +4,8 @@ import com.sun.net.httpserver.Headers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
@@ -16,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The page at {@code /console/} and its API at {@code /api/}. It has its own threads, limits each
- * kind of request, and closes each connection after its answer. However many people use it, threads
- * and connections remain for health checks and scrapes.
+ * The page at {@code /console/} and its API at {@code /api/}. It has separate threads per client,
+ * limits each kind of request, and closes each connection after its answer. However many people use
+ * it, threads and connections remain for health checks and scrapes.
  */
 public final class Console implements Pages, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Console.class);
@@ -26,12 +28,13 @@ public final class Console implements Pages, AutoCloseable {
   private static final String PAGE = "/console/";
   private static final String API = "/api/";
   private static final String WATCH = API + "watch";
+  private static final String LOGIN = API + "login";
 
   /** Requests that may wait for a thread. A page sends only a few at the same time. */
   private static final int WAITING = 32;
 
   /** Far more than a person types. Larger messages need a client. */
-  private static final int MAX_REQUEST_BYTES = 1024 * 1024;
+  private static final int MAX_REQUEST_BYTES = 64 * 1024;
 
   /** Allows only this node's own files and the login: no inline scripts, no frames. */
   private static final String POLICY =
@@ -44,8 +47,19 @@ public final class Console implements Pages, AutoCloseable {
   private final ConsoleConfig.Oidc oidc;
   private final String policy;
   private final Duration watchLifetime;
-  private final ThreadPoolExecutor threads;
-  private final ThreadPoolExecutor watchers;
+  private final ConsoleConfig config;
+  private final Map<String, Asset> assets = new ConcurrentHashMap<>();
+
+  /** The access policy bounds the number of clients, and idle pools have no threads. */
+  private final Map<String, Pools> poolsByClient = new ConcurrentHashMap<>();
+
+  private record Pools(ThreadPoolExecutor requests, ThreadPoolExecutor watchers) {
+    Pools(ConsoleConfig config) {
+      this(
+          HttpFront.pool("console", config.threads(), new LinkedBlockingQueue<>(WAITING)),
+          HttpFront.pool("console-watch", config.watchers(), new SynchronousQueue<>()));
+    }
+  }
 
   /** Closes {@code node} with itself. The HTTP port cuts answers off at {@code responseTimeout}. */
   public Console(
@@ -61,8 +75,7 @@ public final class Console implements Pages, AutoCloseable {
     this.oidc = config.oidc();
     this.policy = POLICY.formatted((" " + oidc.tokenUrl()).stripTrailing());
     this.watchLifetime = responseTimeout.multipliedBy(4).dividedBy(5);
-    this.threads = HttpFront.pool("console", config.threads(), new LinkedBlockingQueue<>(WAITING));
-    this.watchers = HttpFront.pool("console-watch", config.watchers(), new SynchronousQueue<>());
+    this.config = config;
   }
 
   private static boolean has(String path) {
@@ -78,9 +91,14 @@ public final class Console implements Pages, AutoCloseable {
     if (!has(exchange.path())) {
       return false;
     }
+    if (!isApi(exchange.path()) || exchange.path().equals(LOGIN)) {
+      answer(exchange); // public, so it must not be able to occupy a thread
+      return true;
+    }
+    Pools pools = poolsByClient.computeIfAbsent(exchange.client(), client -> new Pools(config));
     boolean watches = exchange.path().equals(WATCH);
     try {
-      (watches ? watchers : threads).execute(() -> answer(exchange));
+      (watches ? pools.watchers : pools.requests).execute(() -> answer(exchange));
     } catch (RejectedExecutionException e) {
       try (exchange) {
         send(
@@ -97,7 +115,6 @@ public final class Console implements Pages, AutoCloseable {
     return true;
   }
 
-  /** Runs on a thread of the console. */
   private void answer(Exchange exchange) {
     try (exchange) {
       try {
@@ -129,14 +146,14 @@ public final class Console implements Pages, AutoCloseable {
     guard.check(method, exchange.requestHeaders());
     Api api = new Api(node.as(exchange), others);
     String name = path.substring(API.length());
-    if (method.equals("POST")) {
+    if (method.equals("POST") && !path.equals(LOGIN)) {
       sendJson(exchange, 200, api.post(name, body(exchange)));
       return;
     }
     checkReads(exchange);
     if (path.equals(WATCH)) {
       watch(exchange);
-    } else if (name.equals("login")) {
+    } else if (path.equals(LOGIN)) {
       sendJson(exchange, 200, Json.write(oidc));
     } else {
       sendJson(exchange, 200, api.get(name, exchange));
@@ -184,7 +201,9 @@ public final class Console implements Pages, AutoCloseable {
       exchange.send(302, new byte[0]);
       return;
     }
-    Asset asset = Asset.read(path.equals(PAGE) ? "index.html" : path.substring(PAGE.length()));
+    Asset asset =
+        assets.computeIfAbsent(
+            path.equals(PAGE) ? "index.html" : path.substring(PAGE.length()), Asset::read);
     if (asset == null) {
       throw new Refusal(404, "NOT_FOUND", "page not found; the console is at " + PAGE);
     }
@@ -230,8 +249,10 @@ public final class Console implements Pages, AutoCloseable {
   /** Ends all streams and answers no further requests. May be called repeatedly. */
   @Override
   public void close() {
-    threads.shutdownNow();
-    watchers.shutdownNow();
+    for (Pools pools : poolsByClient.values()) {
+      pools.requests.shutdownNow();
+      pools.watchers.shutdownNow();
+    }
     node.close();
   }
 }

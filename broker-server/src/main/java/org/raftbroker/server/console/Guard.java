@@ -4,6 +4,7 @@ import com.sun.net.httpserver.Headers;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
+import org.raftbroker.server.http.Exchange;
 
 /**
  * Keeps pages of other sites away from the console: browsers send the site of the page, and the
@@ -17,7 +18,7 @@ record Guard(Address listen, boolean isSecured) {
 
     checkSite(headers);
     if (!isSecured) {
-      checkHost(headers.getFirst("Host"));
+      checkHost(Exchange.hostName(headers));
     }
     if (method.equals("POST") && !isJson(headers.getFirst("Content-Type"))) {
       // Browsers let pages of other sites send forms and text without permission, but not JSON.
@@ -56,8 +57,7 @@ record Guard(Address listen, boolean isSecured) {
    * Refuses unknown host names. An attacker can let a name point to this machine (DNS rebinding):
    * the browser then treats the attacker's page as the same site, but sends that name as the host.
    */
-  private void checkHost(@Nullable String host) throws Refusal {
-    String name = host == null ? "" : host.replaceFirst(":[0-9]*$", "").replaceAll("[\\[\\]]", "");
+  private void checkHost(String name) throws Refusal {
     if (!Address.isLoopback(name) && !name.equalsIgnoreCase(listen.host())) {
       throw new Refusal(
           403,

@@ -2,51 +2,42 @@ package org.raftbroker.server.grpc;
 
 import com.google.protobuf.DebugFormat;
 import com.google.protobuf.Message;
-import com.google.protobuf.UnknownFieldSet;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import org.raftbroker.message.BrokerException;
+import java.util.function.Supplier;
+import org.raftbroker.server.access.AuditLog;
 import org.raftbroker.server.access.Caller;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * Logs each call of an administrative method with its caller and its outcome, including refusals.
+ * Reports the calls of an administrative method to the {@link AuditLog}.
+ *
+ * @param isSampled whether one successful call per minute and caller is enough
  */
-record Audit<Q extends Message, A>(String name, UnaryHandler.Method<Q, A> method)
+record Audit<Q extends Message, A>(String name, boolean isSampled, UnaryHandler.Method<Q, A> method)
     implements UnaryHandler.Method<Q, A> {
-  private static final Logger log = LoggerFactory.getLogger("audit");
-
-  private static final int MAX_REQUEST_BYTES = 2_048;
-
   @Override
   public CompletableFuture<A> call(Caller caller, Q request) {
-    CompletableFuture<A> answer;
+    CompletableFuture<A> response;
     try {
-      answer = method.call(caller, request);
+      response = method.call(caller, request);
     } catch (RuntimeException e) {
-      answer = CompletableFuture.failedFuture(e);
+      response = CompletableFuture.failedFuture(e);
     }
-    return answer.whenComplete(
-        (done, failure) ->
-            log.atInfo()
-                .addKeyValue("principal", caller.principal().name())
-                .addKeyValue("method", name)
-                .addKeyValue(
-                    "outcome",
-                    failure == null
-                        ? "OK"
-                        : Objects.toString(BrokerException.reasonOf(failure), "INTERNAL"))
-                .addKeyValue("request", shown(request, failure == null))
-                .log("administrative call"));
+    AuditLog log = caller.access().audit();
+    Supplier<String> text = () -> DebugFormat.singleLine().toString(request);
+    return response.whenComplete(
+        (done, failure) -> {
+          if (failure != null) {
+            log.rejected(caller, name, failure, text);
+          } else if (isSampled) {
+            log.sampled(caller, name, text);
+          } else {
+            log.succeeded(caller, name, text);
+          }
+        });
   }
 
-  /** Shows what took effect in full. A caller without permission cannot fill the log. */
-  private static String shown(Message request, boolean succeeded) {
-    return succeeded || request.getSerializedSize() <= MAX_REQUEST_BYTES
-        ? DebugFormat.singleLine()
-            .toString(
-                request.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance()).build())
-        : request.getSerializedSize() + " bytes";
+  @Override
+  public void onRejected(Caller caller, RuntimeException cause) {
+    caller.access().audit().rejected(caller, name, cause, () -> "(not decoded)");
   }
 }

@@ -13,14 +13,15 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.access.Access;
 import org.raftbroker.server.access.Caller;
-import org.raftbroker.server.transport.CallBudget;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.tls.PeerIdentity;
 
 /** Starts a call only after its caller is known. Runs on event loops and never blocks. */
@@ -37,6 +38,9 @@ record Authentication(
       Metadata.Key.of("x-forwarded-for", Metadata.ASCII_STRING_MARSHALLER);
   private static final Context.Key<Caller> CALLER = Context.key("raftbroker-caller");
 
+  /** The longest text form of an IPv6 address. */
+  private static final int MAX_ADDRESS_LENGTH = 45;
+
   /** Returns the caller, while a handler starts its call. */
   static Caller caller() {
     return Objects.requireNonNull(CALLER.get(), "the service is not behind authentication");
@@ -49,11 +53,16 @@ record Authentication(
     if (caller.isDone()) {
       return start(caller, call, headers, next);
     }
-    Waiting<Q> waiting = new Waiting<>();
-    var unused =
-        caller.whenCompleteAsync(
-            (known, refusal) -> waiting.continueWith(start(caller, call, headers, next)),
-            Context.current().fixedContextExecutor(loops.current()));
+    // Until the token is verified, all headers stay in memory.
+    MeteredCall meter = MeteredCall.current();
+    meter.setRetained(GrpcServer.MAX_METADATA_BYTES);
+    Waiting<Q> waiting =
+        new Waiting<>(
+            () -> {
+              meter.setRetained(0);
+              return start(caller, call, headers, next);
+            });
+    var unused = caller.whenCompleteAsync((known, refusal) -> waiting.start(), loops.current());
     return waiting;
   }
 
@@ -63,15 +72,12 @@ record Authentication(
       @Override
       public <Q, A> ServerCall.Listener<Q> interceptCall(
           ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
-        PeerIdentity direct = ClientCertificates.ofConnection(call);
         // Envoy adds this header to the calls of its clients.
-        boolean isOwn =
-            direct != null
-                && direct.kind() == PeerIdentity.Kind.PROXY
-                && !headers.containsKey(FORWARDED_FOR);
-        return isOwn
-            ? next.startCall(call, headers)
-            : Authentication.this.interceptCall(call, headers, next);
+        if (isFromProxy(call) && !headers.containsKey(FORWARDED_FOR)) {
+          MeteredCall.current().chargeToIntermediary("proxy");
+          return next.startCall(call, headers);
+        }
+        return Authentication.this.interceptCall(call, headers, next);
       }
     };
   }
@@ -79,7 +85,8 @@ record Authentication(
   private CompletableFuture<Caller> authenticate(ServerCall<?, ?> call, Metadata headers) {
     String authorization = headers.get(AUTHORIZATION);
     if (authorization != null) {
-      return access.authenticate(authorization, null);
+      MeteredCall.current().countHeaders(authorization.length());
+      return access.authenticate(authorization, null, address(call, headers));
     }
     try {
       PeerIdentity direct = ClientCertificates.ofConnection(call);
@@ -92,7 +99,7 @@ record Authentication(
             "the certificate of %s expired at %s; connect with a new one"
                 .formatted(direct, direct.expires()));
       }
-      return access.authenticate(null, certificates.of(call, headers));
+      return access.authenticate(null, certificates.of(call, headers), address(call, headers));
     } catch (BrokerException refusal) {
       return CompletableFuture.failedFuture(refusal);
     }
@@ -107,10 +114,16 @@ record Authentication(
     try {
       known = Context.current().withValue(CALLER, caller.join());
     } catch (CompletionException refusal) {
+      access
+          .audit()
+          .authenticationFailed(
+              address(call, headers),
+              String.valueOf(call.getMethodDescriptor().getBareMethodName()),
+              refusal);
       ErrorStatus.of(refusal).end(call, observer);
       return new ServerCall.Listener<>() {};
     }
-    CallBudget.admit(call.getAttributes(), client(call, caller.join()));
+    MeteredCall.current().chargeToClient(caller.join().client());
     Context before = known.attach();
     try {
       return next.startCall(call, headers);
@@ -119,13 +132,26 @@ record Authentication(
     }
   }
 
-  /** Returns who pays for a call's memory. Without security, only addresses tell clients apart. */
-  private String client(ServerCall<?, ?> call, Caller caller) {
-    return !certificates.exist()
-            && call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR)
-                instanceof InetSocketAddress from
+  private static boolean isFromProxy(ServerCall<?, ?> call) {
+    PeerIdentity direct = ClientCertificates.ofConnection(call);
+    return direct != null && direct.kind() == PeerIdentity.Kind.PROXY;
+  }
+
+  /** Returns the client's IP address. A proxy appends it to whatever the client has claimed. */
+  private String address(ServerCall<?, ?> call, Metadata headers) {
+    // Without certificates a proxy cannot be recognized, and every caller is trusted anyway.
+    String forwarded =
+        isFromProxy(call) || !certificates.exist() ? headers.get(FORWARDED_FOR) : null;
+    if (forwarded != null) {
+      String last = forwarded.substring(forwarded.lastIndexOf(',') + 1).strip();
+      if (last.length() <= MAX_ADDRESS_LENGTH) {
+        return last;
+      }
+    }
+    return call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR)
+            instanceof InetSocketAddress from
         ? from.getHostString()
-        : caller.principal().name();
+        : "";
   }
 
   /**
@@ -134,9 +160,22 @@ record Authentication(
    */
   private static final class Waiting<Q> extends ServerCall.Listener<Q> {
     private final Queue<Consumer<ServerCall.Listener<Q>>> events = new ArrayDeque<>();
+    private @Nullable Runnable start;
     private ServerCall.@Nullable Listener<Q> handler;
 
-    void continueWith(ServerCall.Listener<Q> started) {
+    Waiting(Supplier<ServerCall.Listener<Q>> starter) {
+      this.start = Context.current().wrap(() -> continueWith(starter.get()));
+    }
+
+    /** Starts the handler, unless the call was cancelled. */
+    void start() {
+      if (start != null) {
+        start.run();
+        start = null;
+      }
+    }
+
+    private void continueWith(ServerCall.Listener<Q> started) {
       while (!events.isEmpty()) {
         events.remove().accept(started); // may add further events
       }
@@ -168,6 +207,7 @@ record Authentication(
 
     @Override
     public void onCancel() {
+      start = null;
       pass(ServerCall.Listener::onCancel);
     }
 

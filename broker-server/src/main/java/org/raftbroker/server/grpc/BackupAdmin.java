@@ -24,10 +24,10 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin
         .audited(AdminGrpc.getCreateCheckpointMethod(), requiring(Action.BACKUP, this::create))
-        .unary(AdminGrpc.getReadCheckpointMethod(), requiring(Action.BACKUP, this::read))
-        .unary(AdminGrpc.getDeleteCheckpointMethod(), requiring(Action.BACKUP, this::delete))
-        .unary(AdminGrpc.getReadLogMethod(), requiring(Action.BACKUP, this::readLog))
-        .unary(AdminGrpc.getRecordBackupMethod(), requiring(Action.BACKUP, this::recordBackup));
+        .sampled(AdminGrpc.getReadCheckpointMethod(), requiring(Action.BACKUP, this::read))
+        .sampled(AdminGrpc.getDeleteCheckpointMethod(), requiring(Action.BACKUP, this::delete))
+        .sampled(AdminGrpc.getReadLogMethod(), requiring(Action.BACKUP, this::readLog))
+        .sampled(AdminGrpc.getRecordBackupMethod(), requiring(Action.BACKUP, this::recordBackup));
   }
 
   private CompletableFuture<Checkpoint> create(CreateCheckpointRequest request) {

@@ -21,6 +21,7 @@ import org.raftbroker.proto.admin.Action;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.server.access.Caller;
+import org.raftbroker.server.grpc.UnaryHandler.Kind;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.peer.PeerBroadcast;
 import org.raftbroker.server.transport.EventLoops;
@@ -41,7 +42,7 @@ public final class BrokerService {
   private final MessageTracer tracer;
   private final WireFormat wire;
   private final PublishStreams publishStreams;
-  private final UnreadAnswers unread;
+
   private final Leader leader;
   private final ConsumeCalls workers;
 
@@ -67,13 +68,8 @@ public final class BrokerService {
     this.wire = new WireFormat(limits);
     this.leader = new Leader(shards, membership);
     this.publishStreams = new PublishStreams(this::frame, leader, limits, loops, observer);
-    this.unread = new UnreadAnswers(loops);
-    this.workers = new ConsumeCalls(groups, quotas, unread, loops, observer);
-  }
 
-  /** Returns the bytes that this service's clients have been sent but have not read. */
-  public UnreadAnswers unread() {
-    return unread;
+    this.workers = new ConsumeCalls(groups, quotas, loops, observer);
   }
 
   void endStreams(BrokerException reason) {
@@ -85,42 +81,36 @@ public final class BrokerService {
     StreamLimit streams = new StreamLimit(limits.maxStreamsPerConnection(), observer);
     return new ServiceBinding(BrokerGrpc.getServiceDescriptor(), limits, loops, observer)
         .unary(
+            Kind.PUBLISH,
             BrokerGrpc.getPublishMethod(),
             this::publish,
             (request, answer, nanos) -> observer.onPublished(1, request.getBody().size(), nanos))
         .encodedUnary(
+            Kind.WRITE,
             BrokerGrpc.getPublishBatchMethod(),
             this::publishBatch,
-            (request, answer, nanos) -> {},
-            null)
+            (request, answer, nanos) -> {})
         .encoded(BrokerGrpc.getPublishStreamMethod(), streams.bound(publishStreams))
         .encoded(
             BrokerGrpc.getSubscribeMethod(),
             streams.bound(
                 new SubscribeHandler(
-                    delivery,
-                    broadcast.patterns(),
-                    quotas,
-                    false,
-                    unread,
-                    loops,
-                    observer,
-                    tracer)))
+                    delivery, broadcast.patterns(), quotas, false, loops, observer, tracer)))
         .encoded(
             BrokerGrpc.getSubscribeBatchesMethod(),
             streams.bound(
                 new SubscribeHandler(
-                    delivery, broadcast.patterns(), quotas, true, unread, loops, observer, tracer)))
+                    delivery, broadcast.patterns(), quotas, true, loops, observer, tracer)))
         .encodedUnary(
+            Kind.FETCH,
             BrokerGrpc.getFetchMethod(),
             this::fetch,
-            (request, answer, nanos) -> observer.onFetched(answer.size(), nanos),
-            unread)
-        .unary(BrokerGrpc.getBroadcastMethod(), this::broadcast)
-        .unary(BrokerGrpc.getIncIdxMethod(), this::reserve)
+            (request, answer, nanos) -> observer.onFetched(answer.size(), nanos))
+        .unary(Kind.WRITE, BrokerGrpc.getBroadcastMethod(), this::broadcast)
+        .unary(Kind.WRITE, BrokerGrpc.getIncIdxMethod(), this::reserve)
         .encoded(BrokerGrpc.getConsumeMethod(), streams.bound(workers::consume))
         .encoded(BrokerGrpc.getReceiveMethod(), streams.bound(workers::receive))
-        .unary(BrokerGrpc.getSettleMethod(), workers::settle)
+        .unary(Kind.WRITE, BrokerGrpc.getSettleMethod(), workers::settle)
         .build();
   }
 
@@ -164,8 +154,10 @@ public final class BrokerService {
     PublishFrame frame = frame(caller, request.getMessagesList());
     CompletableFuture<List<PublishFrame>> answered = new CompletableFuture<>();
     frame.publish(() -> answered.complete(List.of(frame)));
-    return answered.thenApply(
-        frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()));
+    // Not on the apply thread, which all clients wait for.
+    return answered.thenApplyAsync(
+        frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),
+        loops.current());
   }
 
   private CompletableFuture<Encoded> fetch(Caller caller, FetchRequest request) {

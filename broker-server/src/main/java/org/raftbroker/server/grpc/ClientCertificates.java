@@ -58,7 +58,9 @@ final class ClientCertificates extends ServerTransportFilter {
       if (holder == null) {
         return connection;
       }
-      CallBudget.admit(connection, holder.toString());
+      if (holder.kind() == PeerIdentity.Kind.PROXY) {
+        CallBudget.chargeToProxy(connection, holder.toString());
+      }
       return connection.toBuilder().set(HOLDER, holder).build();
     } catch (CertificateException e) {
       log.atDebug()

@@ -29,6 +29,7 @@ import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.time.SystemScheduler;
 
 /** The calls of workers. Runs on event loops and never blocks. */
@@ -40,7 +41,7 @@ final class ConsumeCalls {
 
   private final Groups groups;
   private final Quotas quotas;
-  private final UnreadAnswers unread;
+
   private final EventLoops loops;
   private final RequestObserver observer;
   private final Set<Call<?>> open = ConcurrentHashMap.newKeySet();
@@ -48,15 +49,11 @@ final class ConsumeCalls {
   // Set once, before endAll ends the open calls.
   private volatile @Nullable BrokerException ended;
 
-  ConsumeCalls(
-      Groups groups,
-      Quotas quotas,
-      UnreadAnswers unread,
-      EventLoops loops,
-      RequestObserver observer) {
+  ConsumeCalls(Groups groups, Quotas quotas, EventLoops loops, RequestObserver observer) {
+
     this.groups = groups;
     this.quotas = quotas;
-    this.unread = unread;
+
     this.loops = loops;
     this.observer = observer;
   }
@@ -79,7 +76,7 @@ final class ConsumeCalls {
         .thenCompose(
             group ->
                 groups.settle(GroupAdmin.permitted(caller, Action.CONSUME, group), settlements))
-        .thenApply(
+        .thenApplyAsync(
             verdicts ->
                 SettleResponse.newBuilder()
                     .addAllResults(
@@ -92,7 +89,8 @@ final class ConsumeCalls {
                                         observer,
                                         "Settle"))
                             .toList())
-                    .build());
+                    .build(),
+            loops.current());
   }
 
   /**
@@ -111,10 +109,11 @@ final class ConsumeCalls {
     private final boolean streamsRequests;
     private final Caller caller = Authentication.caller();
     private final EventExecutor loop = loops.current();
-    private final UnreadAnswers.Room room;
+    private final MeteredCall meter = MeteredCall.current();
     private final List<Runnable> onEnd = new ArrayList<>();
 
     private @Nullable Relay relay;
+    private long firstFrameBytes;
     private boolean hasWorker;
     private boolean isReading = true;
     private boolean leaves;
@@ -127,7 +126,6 @@ final class ConsumeCalls {
       this.call = call;
       this.asConsumeRequest = asConsumeRequest;
       this.streamsRequests = streamsRequests;
-      this.room = unread.room(call);
     }
 
     Call<Q> start() {
@@ -159,6 +157,8 @@ final class ConsumeCalls {
               return;
             }
             hasWorker = true;
+            firstFrameBytes = frame.heapBytes();
+            countRetained();
             Worker worker = WorkerFormat.checked(request.getWorker(), StreamOutbound.client(call));
             var unused =
                 groups
@@ -207,10 +207,16 @@ final class ConsumeCalls {
         started.setStuckHandlers(WorkerFormat.stuckHandlers(request.getStuckHandlers()));
       }
       started.settle(settlements);
+      countRetained();
       if (leaves) {
         started.leave();
       }
       readOn();
+    }
+
+    /** Counts the leases that the worker has stated, and its settlements in flight. */
+    private void countRetained() {
+      meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.unansweredBytes()));
     }
 
     private void readOn() {
@@ -232,7 +238,7 @@ final class ConsumeCalls {
 
     @Override
     public void onReady() {
-      room.read();
+
       if (relay != null && !closed) {
         relay.onReady();
         readOn();
@@ -262,6 +268,7 @@ final class ConsumeCalls {
         observer.onDelivered(batch.getMessagesCount(), batch.getSerializedSize());
       }
       send(frame);
+      countRetained();
       // Not at once: gRPC would deliver the next request while the relay is still at this frame.
       if (!isReading && streamsRequests) {
         loop.execute(this::readOn);
@@ -269,14 +276,6 @@ final class ConsumeCalls {
     }
 
     private void send(Encoded frame) {
-      // Only such frames make the transport not ready, so that onReady reports when they are read.
-      if (frame.size() > StreamOutbound.MAX_UNSENT_BYTES && !room.take(frame.size())) {
-        end(
-            new BrokerException(
-                Reason.SLOW_CONSUMER,
-                "clients have not read %s bytes of earlier answers of this node; read faster, or continue at another node"
-                    .formatted(unread.bytes())));
-      }
       if (!closed) {
         call.sendMessage(frame);
       }
@@ -303,7 +302,6 @@ final class ConsumeCalls {
     @Override
     public void onCancel() {
       close(() -> {});
-      room.close();
     }
 
     @Override

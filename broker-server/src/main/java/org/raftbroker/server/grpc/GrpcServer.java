@@ -3,6 +3,7 @@ package org.raftbroker.server.grpc;
 import io.grpc.BindableService;
 import io.grpc.Server;
 import io.grpc.ServerInterceptors;
+import io.grpc.ServerServiceDefinition;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.netty.NettyServerBuilder;
 import io.grpc.protobuf.services.HealthStatusManager;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.raftbroker.config.Address;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
@@ -33,7 +35,10 @@ import org.raftbroker.tls.NodeCertificates;
  * reflection, and sets the limits that gRPC leaves open by default.
  */
 public final class GrpcServer {
-  static final int MAX_METADATA_BYTES = 8 * 1024;
+  /**
+   * Twice Envoy's limit, because much larger headers close the connection that its clients share.
+   */
+  static final int MAX_METADATA_BYTES = 16 * 1024;
 
   /** An idle connection is pinged after this time, and closed if it does not answer in time. */
   private static final long KEEP_ALIVE_SECONDS = 30;
@@ -50,12 +55,11 @@ public final class GrpcServer {
   /** How long the calls of a connection may still take after its {@code maxConnectionAge}. */
   private static final long CONNECTION_AGE_GRACE_SECONDS = 60;
 
-  private static final int RESET_WINDOW_SECONDS = 10;
-
   private final BrokerService broker;
   private final HealthStatusManager health = new HealthStatusManager();
   private final Server server;
-  private final ConnectionLimit connections = ConnectionLimit.ofThisProcess(GrpcServer::use);
+  private final CallBudget budget;
+  private final ConnectionLimit connections = ConnectionLimit.ofThisProcess(GrpcServer::isIdle);
 
   public GrpcServer(
       Address listen,
@@ -70,10 +74,18 @@ public final class GrpcServer {
       RequestObserver observer) {
     this.broker = broker;
     NodeCertificates certificates = credentials.node().certificates();
-    CallBudget budget = new CallBudget();
+    this.budget = new CallBudget(loops);
     ClientCertificates ofClients = new ClientCertificates(certificates);
     Authentication clients = new Authentication(access, ofClients, connections, loops, observer);
     PeersOnly nodes = new PeersOnly(credentials, observer);
+    Function<BindableService, ServerServiceDefinition> standard =
+        service -> {
+          ServerServiceDefinition definition = service.bindService();
+          var binding =
+              new ServiceBinding(definition.getServiceDescriptor(), limits, loops, observer);
+          definition.getMethods().forEach(binding::standard);
+          return binding.build();
+        };
     NettyServerBuilder builder =
         loops
             .serve(
@@ -85,13 +97,17 @@ public final class GrpcServer {
                 ServerInterceptors.intercept(admin.definition(limits, loops, observer), clients))
             .addService(ServerInterceptors.intercept(peers.definition(), nodes))
             .addService(ServerInterceptors.intercept(cluster, nodes))
-            .addService(ServerInterceptors.intercept(health.getHealthService(), clients.orProxy()))
             .addService(
-                ServerInterceptors.intercept(ProtoReflectionServiceV1.newInstance(), clients))
-            .addService(ServerInterceptors.intercept(reflectionForOlderTools(), clients))
+                ServerInterceptors.intercept(
+                    standard.apply(health.getHealthService()), clients.orProxy()))
+            .addService(
+                ServerInterceptors.intercept(
+                    standard.apply(ProtoReflectionServiceV1.newInstance()), clients))
+            .addService(
+                ServerInterceptors.intercept(standard.apply(reflectionForOlderTools()), clients))
             .addTransportFilter(StreamLimit.counting())
-            .addTransportFilter(broker.unread().counting());
-    budget.watch(builder);
+            .decompressorRegistry(RequestMarshaller.DEFERRED_GZIP);
+    budget.watch(builder, limits.maxResetsPerWindow());
     builder.addTransportFilter(ofClients); // after the budget's, to which it reports
     if (certificates != null) {
       builder.sslContext(PortTls.grpc(certificates));
@@ -109,14 +125,14 @@ public final class GrpcServer {
     return connections;
   }
 
-  private static ConnectionLimit.Use use(Channel connection) {
+  /** Returns how many bytes are reserved for the unread responses of fetches and subscriptions. */
+  public long unreadBytes() {
+    return budget.unreadBytes();
+  }
+
+  private static boolean isIdle(Channel connection) {
     Http2ConnectionHandler http2 = connection.pipeline().get(Http2ConnectionHandler.class);
-    if (http2 == null || http2.connection().remote().lastStreamCreated() == 0) {
-      return ConnectionLimit.Use.NEVER;
-    }
-    return http2.connection().numActiveStreams() == 0
-        ? ConnectionLimit.Use.NOT_NOW
-        : ConnectionLimit.Use.NOW;
+    return http2 == null || http2.connection().numActiveStreams() == 0;
   }
 
   /** Sets what the health service reports for the whole node and for the public service. */
@@ -156,8 +172,7 @@ public final class GrpcServer {
         .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
         .keepAliveTimeout(KEEP_ALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .permitKeepAliveTime(MIN_CLIENT_PING_SECONDS, TimeUnit.SECONDS)
-        .permitKeepAliveWithoutCalls(true)
-        .maxRstFramesPerWindow(limits.maxResetsPerWindow(), RESET_WINDOW_SECONDS);
+        .permitKeepAliveWithoutCalls(true);
     if (!limits.maxConnectionAge().isZero()) {
       builder
           .maxConnectionAge(limits.maxConnectionAge().toMillis(), TimeUnit.MILLISECONDS)

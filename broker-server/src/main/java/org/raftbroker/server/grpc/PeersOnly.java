@@ -9,7 +9,7 @@ import java.util.Objects;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.server.peer.PeerCredentials;
-import org.raftbroker.server.transport.CallBudget;
+import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.tls.PeerIdentity;
 
 /** Accepts calls only from nodes of this cluster. With certificates, a node must prove its name. */
@@ -30,7 +30,7 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
     } else if (mismatch != null) {
       refuse(call, Code.FAILED_PRECONDITION, mismatch);
     } else {
-      CallBudget.admit(call.getAttributes(), id);
+      MeteredCall.current().chargeToIntermediary("peer:" + id);
       return next.startCall(call, headers);
     }
     return new ServerCall.Listener<>() {};

@@ -1,7 +1,9 @@
 package org.raftbroker.server.grpc;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
@@ -22,12 +24,20 @@ import org.raftbroker.storage.Outcome;
  * called by any thread.
  */
 final class PublishFrame {
+  /** An error is far larger than an invalid message, so further errors carry only their reason. */
+  static final int MAX_DETAILED_ERRORS = 1000;
+
+  /** An estimate for an error with its text and details. */
+  private static final long ERROR_BYTES = 1024;
+
   private final long[] ids;
   private final @Nullable ErrorStatus[] errors;
   private final List<Part> parts = new ArrayList<>(1);
   private final AtomicInteger unansweredParts = new AtomicInteger();
   private final MessageTracer tracer;
   private final long arrivedNanos = System.nanoTime();
+  private final Map<Reason, ErrorStatus> briefErrors = new HashMap<>();
+  private int rejected;
   private int weight;
   private int bodyBytes;
 
@@ -71,7 +81,7 @@ final class PublishFrame {
         shardOfValid[i] = all.get(layout.shardOf(message.subject()));
         WireFormat.checkBody(message, shardOfValid[i].maxBodyBytes(message.subject()));
       } catch (BrokerException refusal) {
-        frame.errors[i] = ErrorStatus.of(refusal);
+        frame.reject(i, refusal);
         continue;
       }
       // Refuses the whole frame: later messages would overtake a single one that must be repeated.
@@ -88,7 +98,29 @@ final class PublishFrame {
               frame.bodyBytes, limits.maxBodyBytes()));
     }
     frame.split(requests, valid, shardOfValid, quotas, layout.count());
+    if (frame.rejected > 0) {
+      // Bodies refer to the received bytes, of which the shards count only the accepted part.
+      frame.parts.forEach(part -> part.messages.replaceAll(NewMessage::withCopiedBody));
+    }
     return frame;
+  }
+
+  private void reject(int position, BrokerException cause) {
+    errors[position] =
+        ++rejected <= MAX_DETAILED_ERRORS
+            ? ErrorStatus.of(cause)
+            : briefErrors.computeIfAbsent(cause.reason(), PublishFrame::briefError);
+  }
+
+  private static ErrorStatus briefError(Reason reason) {
+    return ErrorStatus.of(
+        new BrokerException(
+            reason, "details are omitted after " + MAX_DETAILED_ERRORS + " errors"));
+  }
+
+  /** Returns how many bytes of memory the errors of rejected messages use. */
+  long errorBytes() {
+    return Math.min(rejected, MAX_DETAILED_ERRORS) * ERROR_BYTES;
   }
 
   private void split(
@@ -107,7 +139,7 @@ final class PublishFrame {
       try {
         quotas.store(message.subject(), requests.get(i));
       } catch (BrokerException refusal) {
-        errors[i] = ErrorStatus.of(refusal);
+        reject(i, refusal);
         bodyBytes -= message.body().size();
         continue;
       }
@@ -134,7 +166,10 @@ final class PublishFrame {
       onAnswered.run();
       return;
     }
-    unansweredParts.set(parts.size());
+    // The callbacks use only these locals, so that a cancelled call frees the rest of its frame.
+    AtomicInteger remaining = unansweredParts;
+    MessageTracer spans = tracer;
+    remaining.set(parts.size());
     for (Part part : parts) {
       CompletableFuture<Outcome> future = part.shard.publish(part.messages);
       MessageTracer.@Nullable Publish publish =
@@ -149,9 +184,9 @@ final class PublishFrame {
                 part.outcome = outcome;
                 part.failure = failure;
                 if (publish != null) {
-                  tracer.onAnswered(publish, outcome, failure);
+                  spans.onAnswered(publish, outcome, failure);
                 }
-                if (unansweredParts.decrementAndGet() == 0) {
+                if (remaining.decrementAndGet() == 0) {
                   onAnswered.run();
                 }
               });

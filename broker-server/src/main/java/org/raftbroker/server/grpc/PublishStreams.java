@@ -13,7 +13,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.proto.BrokerGrpc;
@@ -82,7 +81,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final ServerCall<Request<PublishStreamRequest>, Encoded> call;
     private final Caller caller = Authentication.caller();
     private final EventExecutor loop = loops.current();
-    private final LongConsumer kept = MeteredCall.keptByHandler();
+    private final MeteredCall meter = MeteredCall.current();
 
     /** Set by the thread that answers a frame, so that many frames need one task on the loop. */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
@@ -90,7 +89,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final Queue<PublishFrame> unanswered = new ArrayDeque<>();
     private long unansweredBytes;
     private int unansweredMessages;
-    private int lastResponseBytes;
+    private long errorBytes;
     private Runnable unwatch = () -> {};
     private boolean reading;
     private boolean halfClosed;
@@ -129,6 +128,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       }
       unanswered.add(frame);
       unansweredBytes += frame.weight();
+      errorBytes += frame.errorBytes();
       unansweredMessages += frame.messages();
       frame.publish(this::onAnswered);
       readOn();
@@ -181,7 +181,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
         Encoded response =
             PublishResults.encode(
                 answered, leader.address(), observer, BrokerGrpc.getPublishStreamMethod());
-        lastResponseBytes = response.size();
+
         call.sendMessage(response);
       }
       readOn();
@@ -199,6 +199,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
         unanswered.remove();
         results += next.messages();
         unansweredBytes -= next.weight();
+        errorBytes -= next.errorBytes();
         unansweredMessages -= next.messages();
         answered.add(next);
       }
@@ -207,10 +208,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
     private void readOn() {
       // The shards limit what waits for them, but not what waits for the client.
-      kept.accept(
-          call.isReady()
-              ? 0
-              : lastResponseBytes + unansweredBytes + unansweredMessages * RESULT_BYTES);
+      meter.setRetained(
+          errorBytes + (call.isReady() ? 0 : unansweredBytes + unansweredMessages * RESULT_BYTES));
       if (!reading
           && !closed
           && !halfClosed

@@ -1,11 +1,63 @@
 package org.raftbroker.server.grpc;
 
+import org.jspecify.annotations.Nullable;
+
 /**
- * A request frame as received. gRPC would answer an undecodable frame with INTERNAL, as if the
- * broker had failed. Therefore the handler receives it, and refuses it when it reads the message.
+ * A request frame that is decoded on first use. Until then it occupies only its size on the wire.
+ * Decoding errors reach the handler, because gRPC itself would report them as INTERNAL. Not
+ * thread-safe.
  */
-@FunctionalInterface
-interface Request<T> {
-  /** Returns the decoded message, or throws the refusal of a frame that could not be decoded. */
-  T message();
+final class Request<T> {
+  private static final byte[] RELEASED = {};
+
+  private final RequestDecoder<T> decoder;
+  private final boolean isCompressed;
+  private final int wireBytes;
+  private byte[] frame;
+  private long heapBytes = -1;
+  private @Nullable T message;
+
+  Request(RequestDecoder<T> decoder, byte[] frame, boolean isCompressed) {
+    this.decoder = decoder;
+    this.frame = frame;
+    this.wireBytes = frame.length;
+    this.isCompressed = isCompressed;
+  }
+
+  int wireBytes() {
+    return wireBytes;
+  }
+
+  /**
+   * Estimates the memory of the decoded message without retaining any of it.
+   *
+   * @throws BrokerException if the request is malformed or exceeds a limit
+   */
+  long heapBytes() {
+    if (heapBytes < 0) {
+      heapBytes = decoder.measure(uncompressed());
+    }
+    return heapBytes;
+  }
+
+  /**
+   * Returns the decoded message.
+   *
+   * @throws BrokerException if the request is malformed or exceeds a limit
+   */
+  T message() {
+    if (message == null) {
+      byte[] bytes = uncompressed();
+      if (heapBytes < 0) {
+        heapBytes = decoder.measure(bytes);
+      }
+      message = decoder.decode(bytes);
+      frame = RELEASED;
+    }
+    return message;
+  }
+
+  private byte[] uncompressed() {
+    return isCompressed ? decoder.decompress(frame) : frame;
+  }
 }

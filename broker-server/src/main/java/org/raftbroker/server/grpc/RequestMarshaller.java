@@ -1,61 +1,48 @@
 package org.raftbroker.server.grpc;
 
-import com.google.protobuf.Parser;
+import io.grpc.Codec;
+import io.grpc.Decompressor;
+import io.grpc.DecompressorRegistry;
 import io.grpc.KnownLength;
 import io.grpc.MethodDescriptor.Marshaller;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.InputStream;
-import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.Reason;
+import java.io.UncheckedIOException;
 import org.raftbroker.server.transport.AliasingMarshaller;
 
-/**
- * Decodes requests. It never throws: a frame that is too large or cannot be decoded becomes a
- * refusal. Bodies are not copied; they refer to the received bytes.
- */
-record RequestMarshaller<T>(Parser<T> parser, String name, LimitsConfig limits)
-    implements Marshaller<Request<T>> {
+/** Copies request frames out of gRPC's buffers, and leaves all decoding to {@link Request}. */
+record RequestMarshaller<T>(RequestDecoder<T> decoder) implements Marshaller<Request<T>> {
+  /** Makes gRPC accept gzip but pass it through, so that it is inflated in the client's turn. */
+  static final DecompressorRegistry DEFERRED_GZIP =
+      DecompressorRegistry.emptyInstance()
+          .with(Codec.Identity.NONE, false)
+          .with(
+              new Decompressor() {
+                @Override
+                public String getMessageEncoding() {
+                  return "gzip";
+                }
+
+                @Override
+                public InputStream decompress(InputStream compressed) {
+                  return compressed;
+                }
+              },
+              true);
+
   @Override
   public Request<T> parse(InputStream stream) {
     try {
-      int max = limits.maxRequestBytes();
-      if (stream instanceof KnownLength) {
-        return stream.available() > max ? tooLarge() : decoded(AliasingMarshaller.readAll(stream));
-      }
-      // The length of a compressed frame is only known after reading it.
-      byte[] bytes = stream.readNBytes(max);
-      return stream.read() == -1 ? decoded(bytes) : tooLarge();
-    } catch (StatusRuntimeException e) {
-      // The transport throws this if a compressed frame exceeds even the transport's own limit.
-      return tooLarge();
+      // gRPC knows the length of exactly those frames that did not pass through a decompressor.
+      return new Request<>(
+          decoder, AliasingMarshaller.readAll(stream), !(stream instanceof KnownLength));
     } catch (IOException e) {
-      return refused(
-          Reason.MALFORMED_REQUEST,
-          "the request cannot be decoded as " + name + ": " + e.getMessage());
+      throw new UncheckedIOException("cannot read a frame from memory", e);
     }
   }
 
   @Override
   public InputStream stream(Request<T> request) {
     throw new UnsupportedOperationException("this side only reads requests");
-  }
-
-  private Request<T> decoded(byte[] bytes) throws IOException {
-    T message = AliasingMarshaller.parse(parser, bytes);
-    return () -> message;
-  }
-
-  private Request<T> tooLarge() {
-    return refused(
-        Reason.BODY_TOO_LARGE,
-        "%s has more than %s bytes; bodies together may have %s (limits.maxBodyBytes)"
-            .formatted(name, limits.maxRequestBytes(), limits.maxBodyBytes()));
-  }
-
-  private Request<T> refused(Reason reason, String message) {
-    return () -> {
-      throw new BrokerException(reason, message);
-    };
   }
 }

@@ -1,16 +1,14 @@
 package org.raftbroker.server.grpc;
 
 import com.google.protobuf.Message;
-import com.google.protobuf.Parser;
 import io.grpc.MethodDescriptor;
-import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import org.raftbroker.server.grpc.UnaryHandler.Kind;
 import org.raftbroker.server.transport.EventLoops;
 
 /**
@@ -36,35 +34,57 @@ final class ServiceBinding {
   }
 
   /**
-   * Binds a method with one request and one response. {@code does} runs on event loops, so it must
-   * not block. It may throw instead of failing the future, which may complete on any thread.
+   * Binds an administrative method with one request and one response. {@code does} runs on event
+   * loops, so it must not block. It may throw instead of failing the future, which may complete on
+   * any thread.
    */
   <Q, A> ServiceBinding unary(MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
-    return unary(method, does, (request, answer, nanos) -> {});
+    return unary(Kind.ADMIN, method, does);
   }
 
   <Q, A> ServiceBinding unary(
+      Kind kind, MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
+    return unary(kind, method, does, (request, answer, nanos) -> {});
+  }
+
+  <Q, A> ServiceBinding unary(
+      Kind kind,
       MethodDescriptor<Q, A> method,
       UnaryHandler.Method<Q, A> does,
       UnaryHandler.Answered<Q, A> answered) {
     return bind(
         method.toBuilder(requests(method), method.getResponseMarshaller()).build(),
-        new UnaryHandler<>(does, answered, loops, observer, null));
+        new UnaryHandler<>(kind, does, answered, kind.newLimit(), loops, observer));
   }
 
-  /** Binds a unary method whose calls go to the audit log. */
+  /** Binds an administrative method whose calls go to the audit log. */
   <Q extends Message, A> ServiceBinding audited(
       MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
-    return unary(method, new Audit<>(String.valueOf(method.getBareMethodName()), does));
+    return unary(method, new Audit<>(String.valueOf(method.getBareMethodName()), false, does));
   }
 
-  /** Binds a unary method with an encoded response; {@code unread} limits those of mere reads. */
+  /** Binds an administrative method that is called so often that the audit log only samples it. */
+  <Q extends Message, A> ServiceBinding sampled(
+      MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
+    return unary(method, new Audit<>(String.valueOf(method.getBareMethodName()), true, does));
+  }
+
+  /** Binds a unary method with an encoded response. */
   <Q> ServiceBinding encodedUnary(
+      Kind kind,
       MethodDescriptor<Q, ?> method,
       UnaryHandler.Method<Q, Encoded> does,
-      UnaryHandler.Answered<Q, Encoded> answered,
-      @Nullable UnreadAnswers unread) {
-    return encoded(method, new UnaryHandler<>(does, answered, loops, observer, unread));
+      UnaryHandler.Answered<Q, Encoded> answered) {
+    return encoded(
+        method, new UnaryHandler<>(kind, does, answered, kind.newLimit(), loops, observer));
+  }
+
+  /** Binds a method of one of gRPC's standard services, so that the same limits apply to it. */
+  <Q, A> void standard(ServerMethodDefinition<Q, A> definition) {
+    MethodDescriptor<Q, A> method = definition.getMethodDescriptor();
+    bind(
+        method.toBuilder(requests(method), method.getResponseMarshaller()).build(),
+        new StandardHandler<>(definition));
   }
 
   /** Binds a method whose handler returns encoded responses. */
@@ -85,15 +105,18 @@ final class ServiceBinding {
 
   private <Q, A> ServiceBinding bind(
       MethodDescriptor<Request<Q>, A> method, ServerCallHandler<Request<Q>, A> handler) {
-    methods.add(ServerMethodDefinition.create(method, handler));
+    methods.add(
+        ServerMethodDefinition.create(
+            method,
+            (call, headers) ->
+                new ScheduledListener<>(
+                    handler.startCall(call, headers),
+                    loops.scheduler(),
+                    failure -> ErrorStatus.of(failure).end(call, observer))));
     return this;
   }
 
-  @SuppressWarnings("unchecked") // a message's parser parses messages of its class
   private <Q> RequestMarshaller<Q> requests(MethodDescriptor<Q, ?> method) {
-    var marshaller = (PrototypeMarshaller<Q>) method.getRequestMarshaller();
-    Message type = (Message) marshaller.getMessagePrototype();
-    return new RequestMarshaller<>(
-        (Parser<Q>) type.getParserForType(), type.getDescriptorForType().getName(), limits);
+    return new RequestMarshaller<>(new RequestDecoder<>(method, limits));
   }
 }

@@ -15,6 +15,8 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
+import org.raftbroker.server.transport.MeteredCall;
+import org.raftbroker.server.transport.ResponseBudget;
 
 /**
  * The client's end of a subscription: a server stream whose frames carry one message or one batch
@@ -34,7 +36,8 @@ final class StreamOutbound implements Outbound {
 
   private final ServerCall<?, Encoded> call;
   private final SubscribeHandler handler;
-  private final UnreadAnswers.Room room;
+  private final MeteredCall meter = MeteredCall.current();
+  private final ResponseBudget.Reservation reservation = meter.reservation();
   private final EventExecutor loop;
 
   private Encoded batch = new Encoded();
@@ -47,7 +50,7 @@ final class StreamOutbound implements Outbound {
   StreamOutbound(ServerCall<?, Encoded> call, SubscribeHandler handler) {
     this.call = call;
     this.handler = handler;
-    this.room = handler.unread().room(call);
+
     this.loop = handler.loops().current();
   }
 
@@ -61,15 +64,9 @@ final class StreamOutbound implements Outbound {
     open = true;
   }
 
-  /** The client's connection has taken everything that was sent. */
-  void onRead() {
-    room.read();
-  }
-
   /** The call is over. Nothing more is sent. */
   void close() {
     open = false;
-    room.close();
   }
 
   @Override
@@ -98,22 +95,17 @@ final class StreamOutbound implements Outbound {
 
   @Override
   public boolean hasRoomFor(StoredMessage message) {
-    int size = message.frame().length;
-    if (!isCounted(size) || room.take(size)) {
+    long needed = unreadBytesAfter(message.frame());
+    if (reservation.tryGrowTo(needed)) {
       return true;
     }
     waitsForRoom = true;
-    room.await(size, () -> loop.execute(this::onRoom), null);
+    reservation.await(needed, () -> loop.execute(this::onRoom), null);
     return false;
   }
 
-  /**
-   * Returns whether a message counts as unread memory. Only messages that make the transport not
-   * ready count: when it is ready again, the client has read them. Of smaller messages, no more
-   * than {@value #MAX_UNSENT_BYTES} bytes wait in memory.
-   */
-  private boolean isCounted(int size) {
-    return size > MAX_UNSENT_BYTES;
+  private long unreadBytesAfter(byte[] frame) {
+    return meter.unreadBytesAfter((long) batch.size() + frame.length);
   }
 
   private void onRoom() {
@@ -129,7 +121,7 @@ final class StreamOutbound implements Outbound {
 
   @Override
   public void sendBroadcast(byte[] frame) {
-    if (!isCounted(frame.length) || room.take(frame.length)) {
+    if (reservation.tryGrowTo(unreadBytesAfter(frame))) {
       send(frame);
     }
   }

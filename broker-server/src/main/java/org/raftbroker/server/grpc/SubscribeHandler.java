@@ -25,7 +25,6 @@ record SubscribeHandler(
     PatternDelivery patterns,
     Quotas quotas,
     boolean batches,
-    UnreadAnswers unread,
     EventLoops loops,
     RequestObserver observer,
     MessageTracer tracer)
@@ -71,6 +70,8 @@ record SubscribeHandler(
       } catch (RuntimeException e) {
         outbound.refuse(e);
         return;
+      } finally {
+        request = null;
       }
       // A success must open the stream at once, before the subscription is ended or sends.
       var unused =
@@ -112,7 +113,7 @@ record SubscribeHandler(
 
     @Override
     public void onReady() {
-      outbound.onRead();
+
       if (subscription != null) {
         subscription.onReady.run();
       }

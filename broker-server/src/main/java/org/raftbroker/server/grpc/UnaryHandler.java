@@ -19,24 +19,49 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
+import org.raftbroker.server.transport.ResponseBudget;
 
-/**
- * Passes the request of a unary call to its method and returns the response or the error.
- *
- * @param unread for a method with large responses that only reads, so that it can be called again;
- *     null for other methods
- */
+/** Passes the request of a unary call to its method and returns the response or the error. */
 record UnaryHandler<Q, A>(
+    Kind kind,
     Method<Q, A> method,
     Answered<Q, A> answered,
+    @Nullable ConcurrencyLimit limit,
     EventLoops loops,
-    RequestObserver observer,
-    @Nullable UnreadAnswers unread)
+    RequestObserver observer)
     implements ServerCallHandler<Request<Q>, A> {
+  /** What a method costs, and therefore how many calls a client may have in progress at a node. */
+  enum Kind {
+    /** Bounded by the backlog limit of its shard instead. */
+    PUBLISH(0),
+    /** Costs what its request contains, and mostly waits for replication. */
+    WRITE(2048),
+    /**
+     * Reads one message. Can be repeated, so the response is dropped until there is memory for it.
+     */
+    FETCH(32),
+    /** May scan a store or build a response of megabytes. */
+    ADMIN(4);
+
+    private final int maxCalls;
+
+    Kind(int maxCalls) {
+      this.maxCalls = maxCalls;
+    }
+
+    @Nullable ConcurrencyLimit newLimit() {
+      return maxCalls == 0 ? null : new ConcurrencyLimit(maxCalls);
+    }
+  }
+
   /** Checks the caller's permission, and answers a request. */
   @FunctionalInterface
   interface Method<Q, A> {
     CompletableFuture<A> call(Caller caller, Q request);
+
+    /** Reports a call that was rejected before {@link #call}. */
+    default void onRejected(Caller caller, RuntimeException cause) {}
 
     /**
      * Returns a method that concerns the whole cluster, and so needs a permission on all subjects.
@@ -78,12 +103,17 @@ record UnaryHandler<Q, A>(
     private final ServerCall<Request<Q>, A> call;
     private final Caller caller = Authentication.caller();
     private final EventExecutor loop = loops.current();
-    private final UnreadAnswers.@Nullable Room room;
+    private final MeteredCall meter = MeteredCall.current();
+    private final @Nullable Deadline deadline = Context.current().getDeadline();
+    private final ResponseBudget.@Nullable Reservation reservation =
+        kind == Kind.FETCH ? meter.reservation() : null;
 
     // Only touched on the event loop.
     private @Nullable Request<Q> request;
     private long arrivedNanos;
     private boolean closed;
+    private boolean isRunning;
+    private ConcurrencyLimit.@Nullable Permit permit;
     private @Nullable Future<?> tooLate;
 
     // Written before the hand-over to the event loop, read after it.
@@ -92,7 +122,6 @@ record UnaryHandler<Q, A>(
 
     Call(ServerCall<Request<Q>, A> call) {
       this.call = call;
-      this.room = unread == null ? null : unread.room(call);
     }
 
     @Override
@@ -103,12 +132,11 @@ record UnaryHandler<Q, A>(
 
     @Override
     public void onHalfClose() {
-      Deadline deadline = Context.current().getDeadline();
       if (deadline != null && deadline.isExpired()) {
         close(ErrorStatus.deadlineExceeded());
         return;
       }
-      ask();
+      admit();
       if (deadline != null && !closed) {
         long leftNanos = deadline.timeRemaining(TimeUnit.NANOSECONDS);
         tooLate =
@@ -119,25 +147,63 @@ record UnaryHandler<Q, A>(
       }
     }
 
-    private void ask() {
+    private void admit() {
       if (closed) {
-        return; // it was closed while it waited for room
+        return;
       }
-      CompletableFuture<A> future;
+      if (limit == null) {
+        invoke();
+        return;
+      }
+      try {
+        permit = limit.permit(meter.client(), request().heapBytes(), () -> resume(this::invoke));
+      } catch (RuntimeException e) {
+        reject(e);
+        return;
+      }
+      if (permit.acquire()) {
+        invoke();
+      }
+    }
+
+    /** Continues in the client's next turn on the event loop. Any thread. */
+    private void resume(Runnable step) {
+      loop.execute(() -> loops.scheduler().submit(meter.client(), step));
+    }
+
+    private void reject(RuntimeException cause) {
+      method.onRejected(caller, cause);
+      close(ErrorStatus.of(cause));
+    }
+
+    private void invoke() {
+      if (closed) {
+        return;
+      }
+      Q message;
       try {
         caller.requireCredential(); // a client may send its request long after the headers
-        future = method.call(caller, theRequest());
+        message = request().message();
+      } catch (RuntimeException e) {
+        reject(e);
+        return;
+      }
+      meter.setRetained(request().heapBytes());
+      CompletableFuture<A> future;
+      try {
+        future = method.call(caller, message);
       } catch (RuntimeException e) {
         close(ErrorStatus.of(e));
         return;
       }
+      isRunning = true;
       // The callback does not throw, so the future that whenComplete returns is of no interest.
       var unused = future.whenComplete(this);
     }
 
     /** Answers shortly before the deadline: "safe to retry" tells more than a timeout. */
     private void answerTooLate() {
-      BrokerException noRoom = room == null ? null : room.refusal();
+      BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(
           ErrorStatus.of(
               noRoom != null
@@ -151,30 +217,32 @@ record UnaryHandler<Q, A>(
     @Override
     public void onCancel() {
       markClosed();
-      leaveRoom();
     }
 
-    @Override
-    public void onComplete() {
-      leaveRoom();
-    }
-
-    private void leaveRoom() {
-      if (room != null) {
-        room.close();
+    private void releasePermit() {
+      isRunning = false;
+      if (permit != null) {
+        permit.release();
       }
     }
 
     /** Called when the method's future completes; on any thread. */
     @Override
     public void accept(@Nullable A answer, @Nullable Throwable failure) {
-      if (room != null && answer instanceof Encoded encoded && !room.take(encoded.size())) {
-        // No room: the thread that read the response drops it, and the method is called again when
-        // there is room. So memory holds at most one such response for each reading thread.
-        room.await(
-            encoded.size(),
-            () -> loop.execute(this::ask),
-            refusal -> loop.execute(() -> close(ErrorStatus.of(refusal))));
+      if (reservation != null
+          && answer instanceof Encoded encoded
+          && !reservation.tryGrowTo(encoded.size())) {
+        // The reading thread drops the response, so memory holds at most one such response per
+        // thread.
+        int size = encoded.size();
+        loop.execute(
+            () -> {
+              releasePermit();
+              reservation.await(
+                  size,
+                  () -> resume(this::admit),
+                  stalled -> loop.execute(() -> close(ErrorStatus.of(stalled))));
+            });
         return;
       }
       this.answer = answer;
@@ -192,29 +260,29 @@ record UnaryHandler<Q, A>(
 
     @Override
     public void run() {
-      if (tooLate != null) {
-        tooLate.cancel(false);
-      }
+      releasePermit();
+      A response = answer;
+      answer = null; // gRPC keeps this listener until the client has read its copy
       if (closed) {
         return; // the client is gone, or has already received the timeout
       }
-      if (answer == null) {
+      if (response == null) {
         close(ErrorStatus.of(failure));
         return;
       }
-      Q asked = theRequest();
+      Q asked = request().message();
       markClosed();
       call.sendHeaders(new Metadata());
-      call.sendMessage(answer);
+      call.sendMessage(response);
       call.close(Status.OK, new Metadata());
-      answered.onAnswered(asked, answer, System.nanoTime() - arrivedNanos);
+      answered.onAnswered(asked, response, System.nanoTime() - arrivedNanos);
     }
 
-    private Q theRequest() {
+    private Request<Q> request() {
       if (request == null) {
         throw new BrokerException(Reason.MALFORMED_REQUEST, "the call has no request; send one");
       }
-      return request.message();
+      return request;
     }
 
     private void close(ErrorStatus error) {
@@ -232,6 +300,14 @@ record UnaryHandler<Q, A>(
     private void markClosed() {
       closed = true;
       request = null;
+      meter.setRetained(0);
+      if (tooLate != null) {
+        tooLate.cancel(false);
+      }
+      // Work that has started keeps its permit, so cancelling calls does not evade the limit.
+      if (!isRunning) {
+        releasePermit();
+      }
     }
   }
 }

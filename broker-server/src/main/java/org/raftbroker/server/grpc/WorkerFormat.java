@@ -1,6 +1,5 @@
 package org.raftbroker.server.grpc;
 
-import com.google.protobuf.UnknownFieldSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
@@ -62,9 +61,7 @@ final class WorkerFormat {
     return new BrokerException(Reason.WORKER_INVALID, message, Map.of(ErrorStatus.FIELD, field));
   }
 
-  /**
-   * Returns settlements with shortened reasons, and without fields that this version does not know.
-   */
+  /** Returns settlements with shortened reasons. */
   static List<Settlement> checked(List<Settlement> settlements, int minCount) {
     if (settlements.size() < minCount || settlements.size() > MAX_SETTLEMENTS) {
       throw new BrokerException(
@@ -121,9 +118,7 @@ final class WorkerFormat {
               .formatted(lease.getId(), lease.getAttempt()));
     }
     var unused = new Subject(lease.getSubject());
-    return lease.getUnknownFields().isEmpty()
-        ? lease
-        : lease.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
+    return lease;
   }
 
   /** Returns the result of a settlement, and reports a refusal to the observer. */

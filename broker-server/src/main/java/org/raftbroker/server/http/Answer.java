@@ -11,7 +11,10 @@ record Answer(int status, String contentType, String body) {
   }
 
   static Answer of(Readiness readiness) {
-    String json = JSON.writeValueAsString(readiness);
-    return new Answer(readiness.ready() ? 200 : 503, "application/json", json + "\n");
+    return json(readiness.ready() ? 200 : 503, readiness);
+  }
+
+  static Answer json(int status, Object value) {
+    return new Answer(status, "application/json", JSON.writeValueAsString(value) + "\n");
   }
 }

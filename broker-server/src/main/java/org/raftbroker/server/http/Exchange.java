@@ -18,6 +18,7 @@ import io.netty.handler.ssl.SslHandler;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -44,6 +45,7 @@ public final class Exchange implements AutoCloseable {
   private final Runnable wantsBody;
   private final Consumer<Boolean> onEnd;
   private final BlockingQueue<byte[]> bodyParts = new LinkedBlockingQueue<>();
+  private String client = "";
   private boolean started;
   private boolean ended;
 
@@ -80,6 +82,21 @@ public final class Exchange implements AutoCloseable {
     return connection.pipeline().get(SslHandler.class) != null;
   }
 
+  String address() {
+    return connection.remoteAddress() instanceof InetSocketAddress remote
+        ? remote.getHostString()
+        : "";
+  }
+
+  /** Returns the authenticated client; empty for a public page, and without security. */
+  public String client() {
+    return client;
+  }
+
+  void authenticate(String name) {
+    client = name;
+  }
+
   public String method() {
     return request.method().name();
   }
@@ -95,6 +112,12 @@ public final class Exchange implements AutoCloseable {
         .parameters()
         .getOrDefault(name, List.of(""))
         .get(0);
+  }
+
+  /** Returns the name or address in the Host header, without its port; empty if there is none. */
+  public static String hostName(Headers headers) {
+    String host = headers.getFirst("Host");
+    return host == null ? "" : host.replaceFirst(":[0-9]*$", "").replaceAll("[\\[\\]]", "");
   }
 
   public Headers requestHeaders() {

@@ -1,7 +1,6 @@
 package org.raftbroker.server.http;
 
 import io.netty.buffer.ByteBufUtil;
-import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.http.HttpContent;
@@ -13,7 +12,6 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.server.transport.ConnectionLimit.Use;
 
 /**
  * One connection of the HTTP port. Its requests are answered one after another. Each must arrive
@@ -24,7 +22,6 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   private final HttpLimits limits;
   private final Consumer<Exchange> requests;
 
-  private volatile Use use = Use.NEVER;
   private @Nullable Exchange exchange;
   private @Nullable Future<?> deadline;
   private boolean bodyArrived = true;
@@ -38,12 +35,6 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   HttpConnection(HttpLimits limits, Consumer<Exchange> requests) {
     this.limits = limits;
     this.requests = requests;
-  }
-
-  /** Returns how a client uses its connection. Any thread. */
-  static Use use(Channel connection) {
-    HttpConnection http = connection.pipeline().get(HttpConnection.class);
-    return http == null ? Use.NEVER : http.use;
   }
 
   @Override
@@ -81,7 +72,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   }
 
   private void begin(ChannelHandlerContext context, HttpRequest request) {
-    use = Use.NOW;
+
     bodyArrived = false;
     cutAfter(context, limits.responseTimeout());
     Exchange next =
@@ -132,9 +123,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   }
 
   private void awaitRequest(ChannelHandlerContext context) {
-    if (use == Use.NOW) {
-      use = Use.NOT_NOW;
-    }
+
     cutAfter(context, limits.requestTimeout());
     context.read();
   }

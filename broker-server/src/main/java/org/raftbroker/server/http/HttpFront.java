@@ -9,6 +9,7 @@ import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.handler.codec.http.HttpDecoderConfig;
 import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.codec.http.HttpServerExpectContinueHandler;
 import io.netty.handler.ssl.OptionalSslHandler;
@@ -19,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -26,6 +28,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.metrics.BrokerMetrics;
 import org.raftbroker.server.transport.ConnectionLimit;
+import org.raftbroker.server.transport.FairScheduler;
+import org.raftbroker.server.transport.ReadThrottle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,7 +43,7 @@ public final class HttpFront implements AutoCloseable {
 
   /**
    * Most open connections. Probes, scrapes and open consoles need a few dozen. At the limit, a new
-   * connection replaces an idle one; if none is idle, the new one is closed.
+   * connection replaces the oldest one of the address that has the most.
    */
   static final int MAX_CONNECTIONS = 100;
 
@@ -67,6 +71,7 @@ public final class HttpFront implements AutoCloseable {
   private final EventLoopGroup loop =
       new MultiThreadIoEventLoopGroup(
           1, new DefaultThreadFactory("http-loop", true), NioIoHandler.newFactory());
+  private final FairScheduler scheduler = new FairScheduler(loop.next());
   private @Nullable Channel port;
 
   /** Does not open the port yet. Calls {@code readiness} on the event loop: it must not block. */
@@ -93,7 +98,7 @@ public final class HttpFront implements AutoCloseable {
             () -> new Answer(200, BrokerMetrics.CONTENT_TYPE, metrics.scrape()));
     this.threads = pool("http", limits.threads(), new LinkedBlockingQueue<>(MAX_CONNECTIONS));
     this.connections =
-        new ConnectionLimit(MAX_CONNECTIONS, "fixed for the HTTP port", HttpConnection::use);
+        new ConnectionLimit(MAX_CONNECTIONS, "fixed for the HTTP port", connection -> false);
   }
 
   public ConnectionLimit connections() {
@@ -113,12 +118,13 @@ public final class HttpFront implements AutoCloseable {
                 new ChannelInitializer<>() {
                   @Override
                   protected void initChannel(Channel connection) {
+                    connection.pipeline().addLast(new ReadThrottle(scheduler));
                     if (security != null) {
                       connection.pipeline().addLast(new OptionalSslHandler(security.tls()));
                     }
                     connection
                         .pipeline()
-                        .addLast(new HttpServerCodec(MAX_HEAD_BYTES, MAX_HEAD_BYTES, 8 * 1024))
+                        .addLast(codec())
                         .addLast(new HttpServerExpectContinueHandler())
                         .addLast(new HttpConnection(limits, HttpFront.this::admit));
                   }
@@ -135,6 +141,15 @@ public final class HttpFront implements AutoCloseable {
     }
     port = bound.channel();
     log.atInfo().addKeyValue("address", listen).log("HTTP port open");
+  }
+
+  private static HttpServerCodec codec() {
+    return new HttpServerCodec(
+        new HttpDecoderConfig()
+            .setMaxInitialLineLength(MAX_HEAD_BYTES)
+            .setMaxHeaderSize(MAX_HEAD_BYTES)
+            .setHeadersFactory(new BoundedHeaders())
+            .setTrailersFactory(new BoundedHeaders()));
   }
 
   /** Closes the port and its connections. May be called repeatedly, or without a start. */
@@ -174,7 +189,9 @@ public final class HttpFront implements AutoCloseable {
 
   private static void refuse(Exchange exchange, Answer answer) {
     try (exchange) {
-      exchange.responseHeaders().set("WWW-Authenticate", "Bearer");
+      if (answer.status() == 401) {
+        exchange.responseHeaders().set("WWW-Authenticate", "Bearer");
+      }
       send(exchange, answer);
     } catch (IOException gone) {
       log.atDebug().setCause(gone).log("HTTP client is gone");
@@ -183,7 +200,11 @@ public final class HttpFront implements AutoCloseable {
 
   private void serve(Exchange exchange) {
     if (exchange.path().equals("/metrics")) {
-      threads.execute(() -> answer(exchange));
+      try {
+        threads.execute(() -> answer(exchange));
+      } catch (RejectedExecutionException e) {
+        refuse(exchange, Answer.text(503, "too many scrapes are waiting; retry later"));
+      }
     } else {
       answer(exchange);
     }
@@ -207,6 +228,10 @@ public final class HttpFront implements AutoCloseable {
     if (page == null) {
       return Answer.text(404, "page not found; / lists all pages");
     }
+    if (path.equals("/metrics") && mayBeRebound(exchange)) {
+      return Answer.text(
+          403, "without security.certificates, request /metrics from localhost or 127.0.0.1");
+    }
     String method = exchange.method();
     if (!method.equals("GET") && !method.equals("HEAD")) {
       exchange.responseHeaders().set("Allow", "GET, HEAD");
@@ -218,6 +243,13 @@ public final class HttpFront implements AutoCloseable {
       log.atError().addKeyValue("path", path).setCause(e).log("HTTP request failed unexpectedly");
       return Answer.text(500, "internal error; the log of this node has the cause");
     }
+  }
+
+  /** Returns whether a web page may have reached this loopback port through DNS rebinding. */
+  private boolean mayBeRebound(Exchange exchange) {
+    return security == null
+        && Address.isLoopback(listen.host())
+        && !Address.isLoopback(Exchange.hostName(exchange.requestHeaders()));
   }
 
   private static void send(Exchange exchange, Answer answer) throws IOException {

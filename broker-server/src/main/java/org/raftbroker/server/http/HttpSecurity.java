@@ -1,6 +1,7 @@
 package org.raftbroker.server.http;
 
 import io.netty.handler.ssl.SslContext;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -14,24 +15,40 @@ public record HttpSecurity(SslContext tls, Access access) {
   private static final Set<String> PROBES = Set.of("/healthz", "/readyz");
 
   /**
-   * Completes with the refusal of a request; empty if it may be served. The console checks its own
-   * callers.
+   * Completes with the refusal of a request; empty if it may be served. Console requests are
+   * authenticated here, before their body is read, and authorized by the gRPC port.
    */
   CompletableFuture<Optional<Answer>> check(Exchange request) {
     if (!request.isEncrypted() && !PROBES.contains(request.path())) {
       return CompletableFuture.completedFuture(
           Optional.of(Answer.text(400, "this port uses TLS; use https://")));
     }
-    if (!request.path().equals("/metrics")) {
+    boolean isApi = request.path().startsWith("/api/") && !request.path().equals("/api/login");
+    if (!isApi && !request.path().equals("/metrics")) {
       return CompletableFuture.completedFuture(Optional.empty());
     }
     return access
-        .authenticate(request.requestHeaders().getFirst("Authorization"), null)
-        .thenAccept(caller -> caller.require(Action.MONITOR, SubjectPattern.ALL))
-        .handle((allowed, failure) -> Optional.ofNullable(failure).map(HttpSecurity::refusal));
+        .authenticate(request.requestHeaders().getFirst("Authorization"), null, request.address())
+        .whenComplete(
+            (caller, failure) -> {
+              if (failure != null) {
+                access
+                    .audit()
+                    .authenticationFailed(request.address(), isApi ? "/api" : "/metrics", failure);
+              }
+            })
+        .thenAccept(
+            caller -> {
+              request.authenticate(caller.client());
+              if (!isApi) {
+                caller.require(Action.MONITOR, SubjectPattern.ALL);
+              }
+            })
+        .handle(
+            (allowed, failure) -> Optional.ofNullable(failure).map(cause -> refusal(cause, isApi)));
   }
 
-  private static Answer refusal(Throwable failure) {
+  private static Answer refusal(Throwable failure, boolean asJson) {
     if (!(failure.getCause() instanceof BrokerException refusal)) {
       return Answer.text(500, "the token could not be checked");
     }
@@ -41,6 +58,9 @@ public record HttpSecurity(SslContext tls, Access access) {
           case ACCESS_UNAVAILABLE -> 503;
           default -> 401;
         };
-    return Answer.text(status, String.valueOf(refusal.getMessage()));
+    String message = String.valueOf(refusal.getMessage());
+    return asJson
+        ? Answer.json(status, Map.of("reason", refusal.reason().name(), "message", message))
+        : Answer.text(status, message);
   }
 }

@@ -12,7 +12,7 @@ public interface Pages {
   Pages NONE = exchange -> false;
 
   /**
-   * Answers the request and closes the exchange, on another thread: the caller must not wait.
+   * Answers the request and closes the exchange, without blocking the calling event loop.
    *
    * @return false if this component does not serve the path; the caller then answers
    * @throws IOException if the client is gone

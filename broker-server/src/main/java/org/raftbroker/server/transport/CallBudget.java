@@ -11,14 +11,18 @@ import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.net.SocketAddress;
-import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.server.transport.MeteredConnection.Share;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,17 +42,42 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
 
-  /** Above this, an event loop no longer waits for another one to free memory. */
+  /** Above this, an event loop sheds its own large clients instead of waiting for another loop. */
   private final long urgentBytes = maxBytes + maxBytes / 4;
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();
   private final AtomicLong bytes = new AtomicLong();
   private volatile long nextWarningNanos = System.nanoTime();
 
-  private record Ends(SocketAddress remote, SocketAddress local) {}
+  private final EventLoops loops;
+  private final ResponseBudget responses;
 
-  /** Makes a server report its calls. Its port must have this handler. */
-  public void watch(NettyServerBuilder server) {
+  private record Ends(@Nullable SocketAddress remote, @Nullable SocketAddress local) {
+    static Ends of(Channel channel) {
+      return new Ends(channel.remoteAddress(), channel.localAddress());
+    }
+  }
+
+  public CallBudget(EventLoops loops) {
+    this.loops = loops;
+    this.responses = new ResponseBudget(maxBytes, loops);
+  }
+
+  ResponseBudget responses() {
+    return responses;
+  }
+
+  /** Returns how many bytes are reserved for the unread responses of fetches and subscriptions. */
+  public long unreadBytes() {
+    return responses.bytes();
+  }
+
+  /**
+   * Makes a server report its calls. Its port must have this handler.
+   *
+   * @param maxResets how many streams a client's connection may reset within 10 s
+   */
+  public void watch(NettyServerBuilder server, int maxResets) {
     server.addStreamTracerFactory(
         new ServerStreamTracer.Factory() {
           @Override
@@ -63,25 +92,18 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
             SocketAddress remote = transport.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
             SocketAddress local = transport.get(Grpc.TRANSPORT_ATTR_LOCAL_ADDR);
             MeteredConnection connection =
-                remote == null || local == null ? null : connections.get(new Ends(remote, local));
-            if (connection == null) {
-              return transport; // it was closed during this read
-            }
-            connection.meterCalls();
+                Objects.requireNonNull(connections.get(new Ends(remote, local)));
+            connection.meterCalls(maxResets);
             return transport.toBuilder().set(MeteredConnection.KEY, connection).build();
           }
         });
   }
 
-  /**
-   * Counts a connection for this client from now on, unless it has one already. Until then it
-   * belongs to the strangers, who together count as one client. On the connection's event loop.
-   */
-  public static void admit(Attributes transport, String client) {
-    MeteredConnection connection = transport.get(MeteredConnection.KEY);
-    if (connection != null) {
-      connection.admit(client);
-    }
+  /** Charges a connection to the proxy that has opened it. On the connection's event loop. */
+  public static void chargeToProxy(Attributes transport, String proxy) {
+    MeteredConnection connection = MeteredConnection.of(transport);
+    connection.authenticate(proxy);
+    connection.markShared();
   }
 
   @Override
@@ -92,9 +114,12 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
   }
 
   void add(Channel channel, MeteredConnection connection) {
-    Ends ends = new Ends(channel.remoteAddress(), channel.localAddress());
-    connections.put(ends, connection);
-    var unused = channel.closeFuture().addListener(closed -> connections.remove(ends, connection));
+    connections.put(Ends.of(channel), connection);
+    channel.pipeline().addFirst(new ReadThrottle(loops.scheduler()));
+  }
+
+  void remove(Channel channel, MeteredConnection connection) {
+    connections.remove(Ends.of(channel), connection);
   }
 
   void count(long more) {
@@ -108,38 +133,43 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
   /** Frees memory if the limit is exceeded. On an event loop, but not inside a handler's call. */
   void enforce() {
     while (isExceeded()) {
-      List<MeteredConnection> candidates =
-          connections.values().stream().filter(connection -> connection.bytes() > 0).toList();
-      if (bytes.get() > urgentBytes) {
-        candidates = candidates.stream().filter(MeteredConnection::isOnThisLoop).toList();
-      }
-      if (candidates.isEmpty()) {
+      List<Share> all =
+          connections.values().stream()
+              .flatMap(MeteredConnection::shares)
+              .filter(share -> share.bytes() > 0)
+              .toList();
+      // The second grouping tells the addresses of unauthenticated clients apart.
+      List<Share> greediest =
+          largestGroup(largestGroup(all, Share::client), Share::connectionOwner);
+      if (greediest.isEmpty() || !isExceeded()) {
         return;
       }
-      MeteredConnection greediest = greediest(candidates);
-      warn(greediest);
-      if (!greediest.isOnThisLoop()) {
-        greediest.enforceOnItsLoop();
-        return;
+      Share next = Collections.max(greediest, Comparator.comparingLong(Share::rank));
+      warn(next);
+      if (!next.isOnThisLoop()) {
+        next.enforceOnItsLoop();
+        List<Share> local =
+            largestGroup(all.stream().filter(Share::isOnThisLoop).toList(), Share::client);
+        if (bytes.get() <= urgentBytes || sum(local) < maxBytes / 4) {
+          return;
+        }
+        next = Collections.max(local, Comparator.comparingLong(Share::rank));
       }
-      greediest.shed();
+      next.shed();
     }
   }
 
-  private static MeteredConnection greediest(Collection<MeteredConnection> candidates) {
-    return candidates.stream()
-        .collect(Collectors.groupingBy(MeteredConnection::client))
-        .values()
-        .stream()
-        .max(
-            Comparator.comparingLong(
-                ofClient -> ofClient.stream().mapToLong(MeteredConnection::bytes).sum()))
-        .flatMap(
-            ofClient -> ofClient.stream().max(Comparator.comparingLong(MeteredConnection::rank)))
-        .orElseThrow();
+  private static List<Share> largestGroup(List<Share> shares, Function<Share, Object> key) {
+    return shares.stream().collect(Collectors.groupingBy(key)).values().stream()
+        .max(Comparator.comparingLong(CallBudget::sum))
+        .orElse(List.of());
   }
 
-  private void warn(MeteredConnection greediest) {
+  private static long sum(List<Share> shares) {
+    return shares.stream().mapToLong(Share::bytes).sum();
+  }
+
+  private void warn(Share greediest) {
     long now = System.nanoTime();
     if (now - nextWarningNanos >= 0) {
       nextWarningNanos = now + WARNING_PERIOD_NANOS;

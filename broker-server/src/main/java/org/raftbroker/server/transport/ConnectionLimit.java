@@ -7,20 +7,24 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.lang.management.ManagementFactory;
 import java.net.SocketAddress;
-import java.util.Iterator;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the number of open connections of a port. At the limit, a new connection replaces an old
- * one that is not in use, so that idle clients cannot keep others out. If all connections are in
- * use, the new one is closed.
+ * Limits the number of open connections of a port. At the limit, a new connection replaces one of
+ * the {@link ConnectionOwner} that has the most, so no client can lock out another.
  *
  * <p>It is a handler of the port's own channel, which receives each accepted connection. Any
  * thread.
@@ -29,27 +33,21 @@ import org.slf4j.LoggerFactory;
 public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   private static final Logger log = LoggerFactory.getLogger(ConnectionLimit.class);
 
-  /** How a client uses its connection. Connections are closed in this order. */
-  public enum Use {
-    /** It has not sent a request since it connected. */
-    NEVER,
-    /** It has sent requests, and none is in progress. If it is closed, the client reconnects. */
-    NOT_NOW,
-    NOW
-  }
+  /**
+   * Connections that have not authenticated yet are entitled to an eighth of the slots. Beyond that
+   * they only replace each other.
+   */
+  private static final int UNAUTHENTICATED_FRACTION = 8;
 
   /** An idle connection needs 7 KiB of heap: together, they need up to an eighth of it. */
   private static final int HEAP_BYTES_OF_ONE = 64 * 1024;
 
-  /** How many connections are checked to find one to close, before the next search continues. */
-  private static final int SEARCHED = 64;
-
   private final int maxConnections;
   private final String limit;
-  private final Function<Channel, Use> use;
+  private final Predicate<Channel> isIdle;
   private final LongAdder refused = new LongAdder();
 
-  // Guarded by this. Ordered by when they were accepted or last found in use, oldest first.
+  // Guarded by this. Oldest first.
   private final Set<Channel> open = new LinkedHashSet<>();
   private boolean isFull;
 
@@ -57,17 +55,16 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
    * Creates the limit.
    *
    * @param limit where the limit comes from, for the operator
-   * @param use returns how a connection is used; called on any thread, and again on the
-   *     connection's own thread before it is closed
+   * @param isIdle whether an authenticated connection has no open calls; called on any thread
    */
-  public ConnectionLimit(int maxConnections, String limit, Function<Channel, Use> use) {
+  public ConnectionLimit(int maxConnections, String limit, Predicate<Channel> isIdle) {
     this.maxConnections = maxConnections;
     this.limit = limit;
-    this.use = use;
+    this.isIdle = isIdle;
   }
 
   /** Returns a limit that fits the heap and half of the files that this process may open. */
-  public static ConnectionLimit ofThisProcess(Function<Channel, Use> use) {
+  public static ConnectionLimit ofThisProcess(Predicate<Channel> isIdle) {
     long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_OF_ONE;
     // The store, the log and other nodes need the other half: without files, a shard stops.
     long byFiles =
@@ -79,74 +76,62 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
         byHeap < byFiles
             ? "16 for each MiB of heap; a larger heap takes more (-Xmx)"
             : "half of the files that the process may open; raise that (ulimit -n)",
-        use);
+        isIdle);
   }
 
   @Override
   public void channelRead(ChannelHandlerContext context, Object accepted) {
     Channel connection = (Channel) accepted;
-    if (!admit(connection)) {
-      refused.increment();
-      connection.unsafe().closeForcibly();
-      return;
-    }
+    admit(connection);
     var unused = connection.closeFuture().addListener(closed -> remove(connection));
     context.fireChannelRead(connection);
   }
 
-  private synchronized boolean admit(Channel connection) {
+  private synchronized void admit(Channel connection) {
     if (open.size() >= maxConnections) {
-      sayThatItIsFull();
-      Channel leaving = findOneToClose();
-      if (leaving == null) {
-        return false;
-      }
-      open.remove(leaving);
-      leaving.eventLoop().execute(() -> closeUnlessInUse(leaving));
+      warnOnce();
+      Channel evicted = chooseEviction();
+      open.remove(evicted);
+      refused.increment();
+      // Bypasses the handlers, whose graceful shutdown would wait for the client.
+      evicted.eventLoop().execute(() -> evicted.unsafe().close(evicted.voidPromise()));
     }
     open.add(connection);
-    return true;
   }
 
-  private void sayThatItIsFull() {
+  private void warnOnce() {
     if (!isFull) {
       isFull = true;
       log.atWarn()
           .addKeyValue("connections", open.size())
           .addKeyValue("limit", limit)
-          .log("connection limit reached; closing unused connections for new ones");
+          .log("connection limit reached; closing connections of the client with the most");
     }
   }
 
-  private @Nullable Channel findOneToClose() {
-    Channel notInUse = null;
-    for (int i = Math.min(SEARCHED, open.size()); i > 0; i--) {
-      Iterator<Channel> oldest = open.iterator();
-      Channel next = oldest.next();
-      switch (use.apply(next)) {
-        case NEVER -> {
-          return next;
-        }
-        case NOT_NOW -> notInUse = notInUse == null ? next : notInUse;
-        case NOW -> {}
-      }
-      oldest.remove();
-      open.add(next);
+  private Channel chooseEviction() {
+    List<Channel> unauthenticated =
+        open.stream().filter(each -> !ConnectionOwner.of(each).isAuthenticated()).toList();
+    if (unauthenticated.size() > maxConnections / UNAUTHENTICATED_FRACTION) {
+      return ofLargestOwner(unauthenticated).get(0); // a newer one may be about to authenticate
     }
-    return notInUse;
+    List<Channel> candidates = ofLargestOwner(open);
+    return candidates.stream()
+        .filter(isIdle)
+        .findFirst()
+        .orElse(candidates.get(candidates.size() - 1));
   }
 
-  private void closeUnlessInUse(Channel leaving) {
-    if (use.apply(leaving) != Use.NOW) {
-      refused.increment();
-      // Closes it without its handlers. They would say good-bye and wait up to ten seconds for a
-      // client that may never answer.
-      leaving.unsafe().close(leaving.voidPromise());
-    } else if (leaving.isOpen()) {
-      synchronized (this) {
-        open.add(leaving); // temporarily exceeds the limit by one
-      }
-    }
+  /**
+   * Returns the connections of the owner with the most. In a tie, the oldest connection decides.
+   */
+  private static List<Channel> ofLargestOwner(Collection<Channel> connections) {
+    return Collections.max(
+        connections.stream()
+            .collect(
+                Collectors.groupingBy(ConnectionOwner::of, LinkedHashMap::new, Collectors.toList()))
+            .values(),
+        Comparator.comparingInt(List::size));
   }
 
   private synchronized void remove(Channel connection) {

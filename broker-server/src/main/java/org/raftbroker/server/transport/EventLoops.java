@@ -45,6 +45,14 @@ public final class EventLoops {
         }
       };
 
+  private final FastThreadLocal<FairScheduler> scheduler =
+      new FastThreadLocal<>() {
+        @Override
+        protected FairScheduler initialValue() {
+          return new FairScheduler(current());
+        }
+      };
+
   /** Uses epoll if the system has it. The threads start with the first connection. */
   public EventLoops(int count) {
     boolean epoll = Epoll.isAvailable();
@@ -76,6 +84,11 @@ public final class EventLoops {
   /** Returns the calling thread's loop. A call always stays on the loop of its connection. */
   public EventExecutor current() {
     return current.get();
+  }
+
+  /** Returns the scheduler of the calling thread's loop. */
+  public FairScheduler scheduler() {
+    return scheduler.get();
   }
 
   /** Returns any of the loops, for a timer. */

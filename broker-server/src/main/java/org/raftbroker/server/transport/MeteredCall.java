@@ -2,17 +2,16 @@ package org.raftbroker.server.transport;
 
 import io.grpc.Context;
 import io.grpc.ServerStreamTracer;
-import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2Stream;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts the memory of one call for the {@link CallBudget}. A single request counts until its call
- * ends. A request of a stream counts until its handler has received it. Only touched on the call's
- * event loop.
+ * Counts the memory of one call for the {@link CallBudget}: buffered requests, what its handler
+ * retains, and unread responses that have no reservation in the {@link ResponseBudget}. Confined to
+ * the call's event loop.
  */
 public final class MeteredCall {
   private static final Context.Key<Tracer> CURRENT = Context.key("raftbroker-metered-call");
@@ -25,67 +24,185 @@ public final class MeteredCall {
   private static final int PREFIX_BYTES = 5;
 
   private final MeteredConnection connection;
-
-  /** For each HTTP/2 frame that gRPC still keeps, the value of {@code received} after it. */
-  private final Queue<Long> frameEnds = new ArrayDeque<>(1);
-
+  private final Http2Stream stream;
+  private final Buffer requests = new Buffer();
+  private final Buffer responses = new Buffer();
+  private MeteredConnection.Share share;
+  private ResponseBudget.@Nullable Reservation reservation;
   private boolean isStream;
+  private boolean countsResponses;
+  private long windowUpdates;
   private long headerBytes;
-  private long received;
-  private long delivered;
-  private long decompressed;
-  private long keptByHandler;
+  private long queuedBytes;
+  private long retainedBytes;
   private long bytes;
   private boolean ended;
 
-  MeteredCall(MeteredConnection connection) {
-    this.connection = connection;
+  /** Mirrors a queue of frames inside gRPC or Netty, by their offsets in the stream. */
+  private static final class Buffer {
+    final Queue<Long> frameEnds = new ArrayDeque<>(1);
+    long start;
+    long end;
+
+    void add(long length) {
+      end += length;
+      frameEnds.add(end);
+    }
+
+    void removeUpTo(long offset) {
+      start = Math.min(offset, end);
+      while (!frameEnds.isEmpty() && frameEnds.element() <= start) {
+        frameEnds.remove();
+      }
+    }
+
+    long bytes() {
+      return end - start + frameEnds.size() * FRAME_BYTES;
+    }
   }
 
-  /**
-   * Returns where the handler of a stream reports how many bytes it keeps because its client does
-   * not read. Call it while the handler starts its call.
-   */
-  public static LongConsumer keptByHandler() {
-    return Objects.requireNonNull(CURRENT.get(), "the server has no budget for calls")::onKept;
+  MeteredCall(MeteredConnection connection, Http2Stream stream) {
+    this.connection = connection;
+    this.stream = stream;
+    this.share = connection.share(MeteredConnection.UNAUTHENTICATED);
+  }
+
+  /** Returns the meter of the call that is being started. */
+  public static MeteredCall current() {
+    return Objects.requireNonNull(CURRENT.get().call, "the server has no call budget");
+  }
+
+  /** Charges the call to its authenticated client, and also the connection if it has no owner. */
+  public void chargeToClient(String client) {
+    countsResponses = true;
+    chargeTo(client);
+  }
+
+  /** Charges the call to a node or a proxy, which is trusted to read its responses. */
+  public void chargeToIntermediary(String name) {
+    connection.markShared();
+    chargeTo(name);
+  }
+
+  private void chargeTo(String client) {
+    if (!ended) {
+      connection.authenticate(client);
+      share.count(-bytes);
+      bytes = 0;
+      share = connection.share(client);
+      recount();
+    }
+  }
+
+  /** Returns the client that the call is charged to. */
+  public String client() {
+    return share.client();
+  }
+
+  /** Sets how many bytes of decoded requests and pending results the handler retains. */
+  public void setRetained(long retained) {
+    retainedBytes = retained;
+    recount();
+  }
+
+  /** Sets how many bytes of requests gRPC has delivered but the handler has not received. */
+  public void setQueued(long queued) {
+    queuedBytes = queued;
+    recount();
+  }
+
+  /** Returns the call's reservation. It shrinks as the client reads, and closes with the call. */
+  public ResponseBudget.Reservation reservation() {
+    if (reservation == null) {
+      reservation = share.openReservation();
+      if (ended) {
+        reservation.close();
+      }
+    }
+    return reservation;
+  }
+
+  /** Returns the memory of the unread responses after another one of this size is sent. */
+  public long unreadBytesAfter(long size) {
+    return unreadBytes() + PREFIX_BYTES + size + FRAME_BYTES;
+  }
+
+  private long unreadBytes() {
+    if (!ended) {
+      // Netty does not expose a stream's queue, but each byte that leaves it uses up window.
+      responses.removeUpTo(windowUpdates + connection.windowDecrease(stream));
+    }
+    return responses.bytes();
+  }
+
+  MeteredConnection.Share share() {
+    return share;
+  }
+
+  Http2Stream stream() {
+    return stream;
   }
 
   long bytes() {
     return bytes;
   }
 
-  /** Counts the two headers that gRPC keeps. */
-  void onHeaders(Http2Headers headers) {
-    headerBytes += length(headers.authority()) + length(headers.path());
+  /** Counts headers that are kept until the call ends. */
+  public void countHeaders(long length) {
+    headerBytes += length;
     recount();
-  }
-
-  private static int length(@Nullable CharSequence header) {
-    return header == null ? 0 : header.length();
   }
 
   void onData(int length) {
-    received += length;
-    frameEnds.add(received);
+    requests.add(length);
     recount();
+  }
+
+  void onWindowUpdate(int increment) {
+    windowUpdates += increment;
+  }
+
+  private void onResponse(long length) {
+    responses.add(PREFIX_BYTES + length);
+    if (!ended && Math.max(unreadBytes(), coveredBytes()) > ResponseBudget.UNRESERVED_BYTES) {
+      connection.watchResponses(this);
+      recount();
+    }
+  }
+
+  /** Releases what has been written to the socket. Returns whether nothing is left to release. */
+  boolean releaseWritten() {
+    long unread = unreadBytes();
+    if (reservation != null) {
+      reservation.shrinkTo(unread);
+    }
+    recount();
+    return unread <= ResponseBudget.UNRESERVED_BYTES;
+  }
+
+  private long coveredBytes() {
+    return reservation == null ? ResponseBudget.UNRESERVED_BYTES : reservation.capacity();
   }
 
   void end() {
     ended = true;
+    if (reservation != null) {
+      reservation.close();
+    }
     recount();
   }
 
   private void recount() {
-    long requests = isStream ? received - delivered : Math.max(received, decompressed);
-    long now =
-        ended
-            ? 0
-            : CALL_BYTES + headerBytes + requests + frameEnds.size() * FRAME_BYTES + keptByHandler;
-    connection.count(now - bytes);
+    // A single request counts until its call ends: first encoded, then decoded.
+    long delivered =
+        isStream ? queuedBytes + retainedBytes : Math.max(requests.start, retainedBytes);
+    long unreserved = Math.max(0, responses.bytes() - coveredBytes());
+    long now = ended ? 0 : CALL_BYTES + headerBytes + requests.bytes() + delivered + unreserved;
+    share.count(now - bytes);
     bytes = now;
   }
 
-  /** Passes on what only gRPC knows of a call. */
+  /** Reports the message boundaries, which only gRPC knows. */
   static final class Tracer extends ServerStreamTracer {
     private @Nullable MeteredCall call;
 
@@ -96,37 +213,28 @@ public final class MeteredCall {
 
     @Override
     public void serverCallStarted(ServerCallInfo<?, ?> info) {
-      MeteredConnection connection = info.getAttributes().get(MeteredConnection.KEY);
-      call = connection == null ? null : connection.newestCall();
-      if (call != null) {
-        call.isStream = !info.getMethodDescriptor().getType().clientSendsOneMessage();
-      }
+      call = MeteredConnection.of(info.getAttributes()).newestCall();
+      call.isStream = !info.getMethodDescriptor().getType().clientSendsOneMessage();
     }
 
     @Override
     public void inboundMessageRead(int number, long wireBytes, long uncompressedBytes) {
       if (call != null) {
-        call.delivered += PREFIX_BYTES + wireBytes;
-        while (!call.frameEnds.isEmpty() && call.frameEnds.element() <= call.delivered) {
-          call.frameEnds.remove();
-        }
+        call.requests.removeUpTo(call.requests.start + PREFIX_BYTES + wireBytes);
         call.recount();
       }
     }
 
     @Override
-    public void inboundUncompressedSize(long more) {
-      if (call != null) {
-        call.decompressed += more;
-        call.recount();
+    public void outboundMessageSent(int number, long wireBytes, long uncompressedBytes) {
+      MeteredCall sender = call;
+      if (sender == null || !sender.countsResponses) {
+        return;
       }
-    }
-
-    private void onKept(long kept) {
-      if (call != null && kept != call.keptByHandler) {
-        call.keptByHandler = kept;
-        call.recount();
-        call.connection.enforceOnItsLoop();
+      if (sender.connection.loop().inEventLoop()) {
+        sender.onResponse(wireBytes);
+      } else {
+        sender.connection.loop().execute(() -> sender.onResponse(wireBytes)); // the health service
       }
     }
   }

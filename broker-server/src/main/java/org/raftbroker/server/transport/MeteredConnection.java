@@ -3,8 +3,8 @@ package org.raftbroker.server.transport;
 import io.grpc.Attributes;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.http2.Http2ConnectionAdapter;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Error;
@@ -12,39 +12,53 @@ import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2FrameListenerDecorator;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
+import io.netty.util.concurrent.EventExecutor;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts the memory of one connection for the {@link CallBudget}, and frees it on demand. Only
- * touched on the connection's event loop, except for what the budget reads to choose a connection.
+ * Counts the memory of one connection for the {@link CallBudget}, and frees it on demand. A proxy's
+ * connection carries calls of many clients, so each client has its own {@link Share}. Confined to
+ * the event loop, except for what the budget reads to choose a share.
  */
-final class MeteredConnection extends ChannelInboundHandlerAdapter {
+final class MeteredConnection extends ChannelDuplexHandler {
   static final Attributes.Key<MeteredConnection> KEY = Attributes.Key.create("raftbroker-meter");
 
-  private static final String STRANGERS = "strangers";
+  /** All unauthenticated connections and calls count as this one client. */
+  static final String UNAUTHENTICATED = "unauthenticated";
 
-  /** An estimate, with the buffers of a handshake. */
-  private static final long STRANGER_BYTES = 32 << 10;
+  /** An estimate that includes the buffers of a TLS handshake. */
+  private static final long HANDSHAKE_BYTES = 32 << 10;
+
+  private static final long RESET_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final Channel channel;
   private final CallBudget budget;
   private final long acceptedNanos = System.nanoTime();
+  private final Map<String, Share> shares = new ConcurrentHashMap<>();
   private final Map<Integer, MeteredCall> callByStream = new HashMap<>();
+  private final Set<MeteredCall> withUnreadResponses = new LinkedHashSet<>();
   private final AtomicBoolean enforcing = new AtomicBoolean();
+  private final Share unauthenticated = share(UNAUTHENTICATED);
+  private volatile Share owner = unauthenticated;
+  private @Nullable Frames frames;
 
-  private volatile @Nullable String client;
-  private volatile long bytes;
-
-  /** All that a stranger has sent counts, because a handshake may keep it. */
-  private long strangerBytes;
+  /** Everything received before authentication counts, because a handshake may keep it. */
+  private long handshakeBytes;
 
   private long unsentBytes;
   private int newestStream;
+  private boolean isShared;
   private boolean closed;
 
   MeteredConnection(Channel channel, CallBudget budget) {
@@ -52,98 +66,108 @@ final class MeteredConnection extends ChannelInboundHandlerAdapter {
     this.budget = budget;
   }
 
-  String client() {
-    String known = client;
-    return known == null ? STRANGERS : known;
+  static MeteredConnection of(Attributes transport) {
+    return Objects.requireNonNull(transport.get(KEY), "the server has no call budget");
   }
 
-  long bytes() {
-    return bytes;
+  EventExecutor loop() {
+    return channel.eventLoop();
   }
 
-  /**
-   * Returns a number that is highest for the connection of a client that should shed first: the
-   * largest, or the oldest of the strangers, since a new one may be about to authenticate.
-   */
-  long rank() {
-    return client == null ? -acceptedNanos : bytes;
+  Share share(String client) {
+    return shares.computeIfAbsent(client, Share::new);
   }
 
-  boolean isOnThisLoop() {
-    return channel.eventLoop().inEventLoop();
+  Stream<Share> shares() {
+    return shares.values().stream();
   }
 
-  void enforceOnItsLoop() {
-    if (budget.isExceeded() && enforcing.compareAndSet(false, true)) {
-      channel
-          .eventLoop()
-          .execute(
-              () -> {
-                enforcing.set(false);
-                budget.enforce();
-              });
+  /** Makes a client the owner, unless the connection already has one. */
+  void authenticate(String client) {
+    if (owner == unauthenticated) {
+      owner.count(-handshakeBytes - unsentBytes);
+      unsentBytes = 0;
+      owner = share(client);
+      ConnectionOwner.authenticate(channel, client);
     }
   }
 
-  void admit(String name) {
-    if (client == null) {
-      client = name;
-      count(-strangerBytes);
-    }
-  }
-
-  void count(long more) {
-    if (!closed && more != 0) {
-      budget.count(more);
-      bytes = more + bytes(); // only this thread writes it
-    }
+  /** Lifts the reset limit, with which one client of a proxy could disconnect all the others. */
+  void markShared() {
+    isShared = true;
   }
 
   /** Returns the call whose headers are being read. */
-  @Nullable MeteredCall newestCall() {
-    return callByStream.get(newestStream);
+  MeteredCall newestCall() {
+    return Objects.requireNonNull(callByStream.get(newestStream));
+  }
+
+  /** Returns how far a stream's outbound flow-control window is below its initial size. */
+  long windowDecrease(Http2Stream stream) {
+    var controller = Objects.requireNonNull(frames).http2.encoder().flowController();
+    return (long) controller.initialWindowSize() - controller.windowSize(stream);
+  }
+
+  void watchResponses(MeteredCall call) {
+    withUnreadResponses.add(call);
   }
 
   @Override
   public void channelActive(ChannelHandlerContext context) {
     budget.add(channel, this);
-    var unused = channel.closeFuture().addListener(done -> forget());
-    countStranger(STRANGER_BYTES);
+    var unused = channel.closeFuture().addListener(done -> releaseAll());
+    countHandshake(HANDSHAKE_BYTES);
     context.fireChannelActive();
     budget.enforce();
   }
 
   @Override
+  public void handlerRemoved(ChannelHandlerContext context) {
+    budget.remove(channel, this);
+  }
+
+  @Override
   public void channelRead(ChannelHandlerContext context, Object data) {
-    countStranger(((ByteBuf) data).readableBytes());
+    countHandshake(((ByteBuf) data).readableBytes());
     context.fireChannelRead(data);
-    // Refusals and answers to pings are not subject to flow control.
-    long unsent = channel.bytesBeforeWritable();
-    count(unsent - unsentBytes);
-    unsentBytes = unsent;
+    countUnsent();
     budget.enforce();
   }
 
   @Override
+  public void flush(ChannelHandlerContext context) {
+    withUnreadResponses.removeIf(MeteredCall::releaseWritten);
+    context.flush();
+    countUnsent();
+  }
+
+  @Override
   public void channelWritabilityChanged(ChannelHandlerContext context) {
-    if (channel.isWritable()) {
-      count(-unsentBytes);
-      unsentBytes = 0;
-    }
+    countUnsent();
     context.fireChannelWritabilityChanged();
   }
 
-  private void countStranger(long more) {
-    if (client == null) {
-      strangerBytes += more;
-      count(more);
+  /** Counts the socket's backlog, because errors and ping responses bypass flow control. */
+  private void countUnsent() {
+    long unsent = channel.isActive() ? channel.bytesBeforeWritable() : 0;
+    if (unsent != Long.MAX_VALUE) { // which Netty returns while it closes the channel
+      owner.count(unsent - unsentBytes);
+      unsentBytes = unsent;
     }
   }
 
-  /** Starts to count calls. Call it when HTTP/2 has begun, before the first call. */
-  void meterCalls() {
+  private void countHandshake(long more) {
+    if (owner == unauthenticated) {
+      handshakeBytes += more;
+      owner.count(more);
+    }
+  }
+
+  /** Starts to count calls. Call it after the HTTP/2 preface, before the first call. */
+  void meterCalls(int maxResets) {
     Http2ConnectionHandler http2 = channel.pipeline().get(Http2ConnectionHandler.class);
-    http2.decoder().frameListener(new Frames(http2));
+    frames = new Frames(http2, maxResets);
+    http2.decoder().frameListener(frames);
     http2
         .connection()
         .addListener(
@@ -151,78 +175,145 @@ final class MeteredConnection extends ChannelInboundHandlerAdapter {
               @Override
               public void onStreamActive(Http2Stream stream) {
                 newestStream = stream.id();
-                callByStream.put(newestStream, new MeteredCall(MeteredConnection.this));
+                callByStream.put(newestStream, new MeteredCall(MeteredConnection.this, stream));
               }
 
               @Override
               public void onStreamClosed(Http2Stream stream) {
                 MeteredCall call = callByStream.remove(stream.id());
                 if (call != null) {
+                  withUnreadResponses.remove(call);
                   call.end();
                 }
               }
             });
   }
 
-  /**
-   * Frees at least a quarter of this connection's memory. It cancels the largest calls, so that the
-   * others can finish; they may belong to other clients of a proxy.
-   */
-  void shed() {
-    long keptBytes = bytes - Math.max(1, bytes / 4);
-    if (client != null) {
-      List<Integer> largestFirst =
-          callByStream.entrySet().stream()
-              .sorted(
-                  Comparator.comparingLong(
-                          (Map.Entry<Integer, MeteredCall> call) -> call.getValue().bytes())
-                      .thenComparing(Map.Entry::getKey)
-                      .reversed())
-              .map(Map.Entry::getKey)
-              .toList();
-      for (int i = 0; i < largestFirst.size() && bytes > keptBytes; i++) {
-        cancel(largestFirst.get(i));
-      }
-    }
-    if (bytes > keptBytes) {
-      cut();
-    }
-  }
-
-  /** Cancels a call towards gRPC, as if the client had done it, and towards the client. */
-  private void cancel(int stream) {
-    ChannelHandlerContext context = channel.pipeline().context(Http2ConnectionHandler.class);
-    Http2ConnectionHandler http2 = (Http2ConnectionHandler) context.handler();
-    Http2Stream open = http2.connection().stream(stream);
-    if (open == null) {
-      return;
-    }
-    try {
-      http2.decoder().frameListener().onRstStreamRead(context, stream, Http2Error.CANCEL.code());
-    } catch (Http2Exception tooManyResets) {
-      cut();
-      return;
-    }
-    var unused = http2.resetStream(context, stream, Http2Error.CANCEL.code(), context.newPromise());
-    open.close(); // now, and not only when the client has taken the frame
-    context.flush();
-  }
-
   /** Closes the connection without its handlers, which would wait for its calls. */
-  private void cut() {
-    forget();
+  private void abort() {
+    releaseAll();
     channel.unsafe().close(channel.voidPromise());
   }
 
-  private void forget() {
-    count(-bytes);
+  private void releaseAll() {
+    shares.values().forEach(share -> share.count(-share.bytes));
     closed = true;
+  }
+
+  /** The memory that one client uses on this connection. */
+  final class Share {
+    private final String client;
+    private final ResponseBudget.Flow flow;
+    private volatile long bytes;
+
+    private Share(String client) {
+      this.client = client;
+      this.flow = new ResponseBudget.Flow(client);
+    }
+
+    String client() {
+      return client;
+    }
+
+    ConnectionOwner connectionOwner() {
+      return ConnectionOwner.of(channel);
+    }
+
+    long bytes() {
+      return bytes;
+    }
+
+    ResponseBudget.Reservation openReservation() {
+      return budget.responses().open(flow);
+    }
+
+    /**
+     * Returns a number that is highest for the share that its client should lose first: the
+     * largest, or the oldest unauthenticated connection, since a new one may be about to
+     * authenticate.
+     */
+    long rank() {
+      return owner == unauthenticated ? -acceptedNanos : bytes;
+    }
+
+    boolean isOnThisLoop() {
+      return loop().inEventLoop();
+    }
+
+    void count(long more) {
+      if (closed || more == 0) {
+        return;
+      }
+      budget.count(more);
+      bytes = more + bytes(); // only this thread writes it
+      if (more > 0) {
+        enforceOnItsLoop();
+      } else if (bytes == 0 && this != owner && this != unauthenticated) {
+        shares.remove(client);
+      }
+    }
+
+    void enforceOnItsLoop() {
+      if (budget.isExceeded() && enforcing.compareAndSet(false, true)) {
+        loop()
+            .execute(
+                () -> {
+                  enforcing.set(false);
+                  budget.enforce();
+                });
+      }
+    }
+
+    /** Frees at least a quarter of this share, by cancelling its largest calls if that suffices. */
+    void shed() {
+      long keptBytes = bytes - Math.max(1, bytes / 4);
+      if (owner != unauthenticated && frames != null) {
+        List<MeteredCall> largestFirst =
+            callByStream.values().stream()
+                .filter(call -> call.share() == this)
+                .sorted(
+                    Comparator.comparingLong(MeteredCall::bytes)
+                        .thenComparingInt(call -> call.stream().id())
+                        .reversed())
+                .toList();
+        for (int i = 0; i < largestFirst.size() && bytes > keptBytes; i++) {
+          frames.cancel(largestFirst.get(i).stream());
+        }
+      }
+      if (bytes > keptBytes && this == owner) {
+        abort();
+      }
+    }
   }
 
   /** Sees each frame of a call before gRPC does. */
   private final class Frames extends Http2FrameListenerDecorator {
-    Frames(Http2ConnectionHandler http2) {
+    private final Http2ConnectionHandler http2;
+    private final int maxResets;
+    private long resetWindowStartNanos = System.nanoTime();
+    private int resets;
+
+    Frames(Http2ConnectionHandler http2, int maxResets) {
       super(http2.decoder().frameListener());
+      this.http2 = http2;
+      this.maxResets = maxResets;
+    }
+
+    /** Cancels a call towards gRPC, as if the client had done it, and towards the client. */
+    void cancel(Http2Stream stream) {
+      if (stream.state() == Http2Stream.State.CLOSED) {
+        return;
+      }
+      ChannelHandlerContext context = channel.pipeline().context(http2);
+      try {
+        super.onRstStreamRead(context, stream.id(), Http2Error.CANCEL.code());
+      } catch (Http2Exception e) {
+        http2.onError(context, false, e);
+      }
+      var unused =
+          http2.resetStream(context, stream.id(), Http2Error.CANCEL.code(), context.newPromise());
+      stream.close(); // now, and not only when the client has read the frame
+      context.flush();
     }
 
     @Override
@@ -236,11 +327,20 @@ final class MeteredConnection extends ChannelInboundHandlerAdapter {
         int padding,
         boolean last)
         throws Http2Exception {
-      super.onHeadersRead(context, stream, headers, dependency, weight, exclusive, padding, last);
+      if (closed) {
+        return;
+      }
       MeteredCall call = callByStream.get(stream);
       if (call != null) {
-        call.onHeaders(headers);
+        call.countHeaders(length(headers.authority()) + length(headers.path()));
       }
+      super.onHeadersRead(context, stream, headers, dependency, weight, exclusive, padding, last);
+      // With header compression, one read can start thousands of calls that have large headers.
+      budget.enforce();
+    }
+
+    private static int length(@Nullable CharSequence header) {
+      return header == null ? 0 : header.length();
     }
 
     @Override
@@ -260,6 +360,32 @@ final class MeteredConnection extends ChannelInboundHandlerAdapter {
         copy.release();
         budget.enforce(); // not only after the read, which may have many compressed requests
       }
+    }
+
+    @Override
+    public void onWindowUpdateRead(ChannelHandlerContext context, int stream, int increment)
+        throws Http2Exception {
+      MeteredCall call = callByStream.get(stream);
+      if (call != null) {
+        call.onWindowUpdate(increment);
+      }
+      super.onWindowUpdateRead(context, stream, increment);
+    }
+
+    /** Mitigates the rapid reset attack (CVE-2023-44487). */
+    @Override
+    public void onRstStreamRead(ChannelHandlerContext context, int stream, long code)
+        throws Http2Exception {
+      long now = System.nanoTime();
+      if (now - resetWindowStartNanos > RESET_WINDOW_NANOS) {
+        resetWindowStartNanos = now;
+        resets = 0;
+      }
+      if (!isShared && ++resets > maxResets) {
+        throw Http2Exception.connectionError(
+            Http2Error.ENHANCE_YOUR_CALM, "too many stream resets");
+      }
+      super.onRstStreamRead(context, stream, code);
     }
   }
 }

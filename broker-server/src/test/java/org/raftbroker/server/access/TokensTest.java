@@ -25,11 +25,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -40,8 +41,10 @@ import org.raftbroker.message.Reason;
 /** Tokens of an issuer whose keys are on a real HTTP server. */
 @Tag("integration")
 final class TokensTest {
+  private static final String ADDRESS = "127.0.0.1";
   private static final Instant NOW = Instant.parse("2030-01-01T00:00:00Z");
 
+  private volatile Instant now = NOW;
   private final RSAKey key = new RSAKeyGenerator(2048).keyID("k").generate();
   private final AtomicInteger loads = new AtomicInteger();
   private final HttpServer issuer =
@@ -76,9 +79,59 @@ final class TokensTest {
             "k",
             claims().claim("groups", List.of("ops", "dev")).claim("org", Map.of("id", "acme")));
 
-    assertThat(withKeysAt(file.toUri()).principal(token).get().names())
+    assertThat(withKeysAt(file.toUri()).principal(token, ADDRESS).get().names())
         .startsWith("sso:alice")
         .containsOnly("sso:alice", "sso.groups:ops", "sso.groups:dev", "sso.org.id:acme");
+  }
+
+  @Test
+  void aDottedClaimDoesNotPassForANestedOne() throws Exception {
+    String token =
+        signed(
+            "k",
+            claims()
+                .claim("realm.roles", "admin")
+                .claim("kubernetes.io", Map.of("namespace", "shop")));
+
+    assertThat(tokens.principal(token, ADDRESS).get().names())
+        .containsOnly("sso:alice", "sso.realm%2Eroles:admin", "sso.kubernetes.io.namespace:shop");
+  }
+
+  @Test
+  void ignoresAnUnverifiedEmailAddress() throws Exception {
+    String token =
+        signed("k", claims().claim("email", "root@example.org").claim("email_verified", false));
+
+    assertThat(tokens.principal(token, ADDRESS).get().names()).containsOnly("sso:alice");
+  }
+
+  /** An open stream once checked only the expiry, which the thief of a signing key chooses. */
+  @Test
+  void noticesThatTheSigningKeyOfAnOpenStreamWasWithdrawn(@TempDir Path directory)
+      throws Exception {
+    Path file = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
+    Tokens fromFile = withKeysAt(file.toUri());
+    String token = signed("k", claims());
+    fromFile.principal(token, ADDRESS).get();
+    BooleanSupplier isWithdrawn = fromFile.withdrawal(token);
+    assertThat(isWithdrawn.getAsBoolean()).isFalse();
+
+    Files.writeString(file, new JWKSet(new RSAKey.Builder(key).keyID("next").build()).toString());
+    fromFile.principal(signed("next", claims()), ADDRESS).get(); // reloads the keys
+    now = NOW.plusSeconds(301);
+
+    Awaitility.await().atMost(Duration.ofSeconds(20)).until(isWithdrawn::getAsBoolean);
+  }
+
+  @Test
+  void forgedTokensFromOneAddressDoNotLockOutOthers() throws Exception {
+    String genuine = signed("k", claims());
+
+    for (int i = 0; i < 5_000; i++) {
+      var unused = tokens.principal(genuine + i, "127.0.0.2");
+    }
+
+    assertThat(tokens.principal(genuine, ADDRESS).get().name()).isEqualTo("sso:alice");
   }
 
   @Test
@@ -117,18 +170,19 @@ final class TokensTest {
 
     assertThat(loads.longValue())
         .isLessThanOrEqualTo(2 + Duration.ofNanos(System.nanoTime() - begin).toSeconds() / 5);
-    assertThat(tokens.principal(signed("k", claims())).get().name()).isEqualTo("sso:alice");
+    assertThat(tokens.principal(signed("k", claims()), ADDRESS).get().name())
+        .isEqualTo("sso:alice");
   }
 
   @Test
   void knownKeysOutliveTheIssuer() throws Exception {
-    tokens.principal(signed("k", claims())).get();
+    tokens.principal(signed("k", claims()), ADDRESS).get();
 
     issuer.stop(0);
 
-    assertThatThrownBy(tokens.principal(signed("new", claims()))::join)
+    assertThatThrownBy(tokens.principal(signed("new", claims()), ADDRESS)::join)
         .hasCauseInstanceOf(BrokerException.class);
-    assertThat(tokens.principal(signed("k", claims().subject("bob"))).get().name())
+    assertThat(tokens.principal(signed("k", claims().subject("bob")), ADDRESS).get().name())
         .isEqualTo("sso:bob");
   }
 
@@ -136,20 +190,19 @@ final class TokensTest {
   void withoutAnyKeysTheClientIsToldToRetry() throws JOSEException {
     issuer.stop(0);
 
-    assertThatThrownBy(tokens.principal(signed("k", claims()))::join)
+    assertThatThrownBy(tokens.principal(signed("k", claims()), ADDRESS)::join)
         .returns(Reason.ACCESS_UNAVAILABLE, BrokerException::reasonOf);
   }
 
   private void assertInvalid(String token, String why) {
-    assertThatThrownBy(tokens.principal(token)::join)
+    assertThatThrownBy(tokens.principal(token, ADDRESS)::join)
         .hasMessageContaining(why)
         .returns(Reason.CREDENTIAL_INVALID, BrokerException::reasonOf);
   }
 
-  private static Tokens withKeysAt(URI keys) {
+  private Tokens withKeysAt(URI keys) {
     return new Tokens(
-        List.of(new IssuerConfig("sso", "https://sso", "broker", keys, null, null)),
-        InstantSource.fixed(NOW));
+        List.of(new IssuerConfig("sso", "https://sso", "broker", keys, null, null)), () -> now);
   }
 
   private static JWTClaimsSet.Builder claims() {

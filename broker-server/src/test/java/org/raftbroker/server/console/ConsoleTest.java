@@ -286,7 +286,7 @@ final class ConsoleTest {
     JsonNode refusal = json(post("x".repeat(1024 * 1024 + 1)), 413);
 
     assertThat(refusal.at("/reason").asString()).isEqualTo("REQUEST_TOO_LARGE");
-    assertThat(refusal.at("/message").asString()).contains("1048576");
+    assertThat(refusal.at("/message").asString()).contains("65536");
   }
 
   @Test

@@ -212,6 +212,45 @@ class HttpFrontTest {
     }
   }
 
+  /** A connection with a request in progress was once never replaced. */
+  @Test
+  void unfinishedRequestsMakeRoomForProbes() throws Exception {
+    List<Socket> busy = new ArrayList<>();
+    try {
+      for (int i = 0; i < HttpFront.MAX_CONNECTIONS; i++) {
+        busy.add(connect());
+        send(busy.get(i), "POST /healthz HTTP/1.1\r\nContent-Length: 9\r\n\r\n");
+        assertThat(busy.get(i).getInputStream().read()).isEqualTo('H');
+      }
+
+      assertThat(get("/healthz").statusCode()).isEqualTo(200);
+    } finally {
+      for (Socket socket : busy) {
+        socket.close();
+      }
+    }
+  }
+
+  @Test
+  void tooManyHeadersCloseTheConnection() throws Exception {
+    try (Socket socket = connect()) {
+      send(
+          socket,
+          "GET /healthz HTTP/1.1\r\n" + "a:\r\n".repeat(2 * BoundedHeaders.MAX_HEADERS) + "\r\n");
+
+      assertThat(socket.getInputStream().readAllBytes()).isEmpty();
+    }
+  }
+
+  @Test
+  void metricsOnLoopbackRejectDnsRebinding() throws Exception {
+    try (Socket socket = connect()) {
+      send(socket, "GET /metrics HTTP/1.1\r\nHost: rebound.example\r\n\r\n");
+
+      assertThat(socket.getInputStream().readNBytes(12)).asString().isEqualTo("HTTP/1.1 403");
+    }
+  }
+
   @Test
   void requestsOfOneConnectionAreAnsweredInTurn() throws Exception {
     try (Socket socket = connect()) {

@@ -7,6 +7,7 @@ import static org.raftbroker.systemtests.SecuredCluster.BOUND;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import com.google.protobuf.UnknownFieldSet;
 import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -59,6 +60,8 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListGroupsRequest;
 import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
+import org.raftbroker.proto.admin.PurgeSubjectRequest;
+import org.raftbroker.proto.admin.RecordBackupRequest;
 import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.Tenant;
@@ -103,6 +106,44 @@ class PermissionsTest {
         .containsPattern(
             "principal=node:n1 method=ChangeAccess outcome=OK .*create_key.*billing.*REDACTED")
         .doesNotContain(key);
+  }
+
+  @Test
+  void theAuditLogShowsBackupsRevokedKeysAndTheTargetOfAPaddedRequest() throws Exception {
+    NodeClient copier = cluster.client(cluster.key("copier", Action.FETCH));
+    cluster.grant("key:copier", ">", Action.BACKUP);
+    var padded =
+        PurgeSubjectRequest.newBuilder()
+            .setSubject("salaries")
+            .setUnknownFields(
+                UnknownFieldSet.newBuilder()
+                    .addField(
+                        99,
+                        UnknownFieldSet.Field.newBuilder()
+                            .addLengthDelimited(ByteString.copyFrom(new byte[3000]))
+                            .build())
+                    .build())
+            .build();
+
+    var unused = copier.admin(BOUND).recordBackup(RecordBackupRequest.getDefaultInstance());
+    assertThat(Refusal.of(() -> copier.admin(BOUND).purgeSubject(padded)).reason())
+        .isEqualTo("NOT_PERMITTED");
+    cluster.change(ChangeAccessRequest.newBuilder().setRevokeKey("copier"));
+    assertThat(Refusal.of(() -> copier.admin(BOUND).purgeSubject(padded)).reason())
+        .isEqualTo("CREDENTIAL_INVALID");
+
+    assertThat(cluster.nodes.node(2).log())
+        .contains("principal=key:copier method=RecordBackup outcome=OK")
+        .containsPattern("method=PurgeSubject outcome=NOT_PERMITTED .*salaries.* address=127.0.0.1")
+        .contains(
+            "authentication failed method=PurgeSubject outcome=CREDENTIAL_INVALID address=127.0.0.1");
+  }
+
+  /** The console once parsed a request before the gRPC port checked its token. */
+  @Test
+  void theConsoleAuthenticatesBeforeItLooksAtARequest() throws Exception {
+    assertThat(cluster.get(cluster.https(1) + "/api/message?id=x", "forged").statusCode())
+        .isEqualTo(401);
   }
 
   /** Walks the contract, so that a new method without a check fails here. */

@@ -109,6 +109,26 @@ final class SecuredCluster implements AutoCloseable {
     return Command.run(List.of(("../../bin/brokerctl " + words).split(" ", -1))).strip();
   }
 
+  /** Starts the sidecar of node 1, or skips the test if this machine has no Envoy. */
+  Envoy startEnvoy(Path directory, String logName) {
+    String own = certs.resolve("proxies/envoy").toString();
+    Map<String, String> changes =
+        Map.of(
+            "/etc/envoy-proxy",
+            own,
+            "/etc/envoy-tls",
+            own,
+            "validation_context: {}",
+            "validation_context: {trusted_ca: {filename: " + own + "/clients.crt}}");
+    return Envoy.start(
+        Envoy.programOrSkip(),
+        Envoy.Place.BESIDE_NODE_1,
+        nodes,
+        changes,
+        directory,
+        TestLogs.directory(logName));
+  }
+
   String address(int n) {
     return "127.0.0.1:" + nodes.node(n).place().grpcPort();
   }

@@ -332,24 +332,9 @@ class SecuredPortsTest {
     String key = cluster.key("proxied", Action.PUBLISH);
     X509Bundle shop = ofClient("spiffe://shop/proxied");
     cluster.grant("cert:spiffe://shop/proxied", "proxied.>", Action.PUBLISH);
-    String own = cluster.certs.resolve("proxies/envoy").toString();
-    Map<String, String> files =
-        Map.of(
-            "/etc/envoy-proxy",
-            own,
-            "/etc/envoy-tls",
-            own,
-            "validation_context: {}",
-            "validation_context: {trusted_ca: {filename: " + own + "/clients.crt}}");
 
     try (Envoy envoy =
-        Envoy.start(
-            Envoy.programOrSkip(),
-            Envoy.Place.BESIDE_NODE_1,
-            cluster.nodes,
-            files,
-            directory.resolve("envoy"),
-            TestLogs.directory("SecuredPortsTest.envoy.log"))) {
+        cluster.startEnvoy(directory.resolve("envoy"), "SecuredPortsTest.envoy.log")) {
       for (String address : List.of(envoy.uri("").getAuthority(), cluster.address(1))) {
         for (NodeClient client :
             List.of(

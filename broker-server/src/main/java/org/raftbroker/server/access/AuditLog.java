@@ -1,0 +1,104 @@
+package org.raftbroker.server.access;
+
+import com.google.common.base.Ascii;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.raftbroker.message.BrokerException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes the audit log. Every successful change is logged in full. Other events are rate-limited
+ * per caller and method, so that a caller without permissions cannot fill the log. Any thread.
+ */
+public final class AuditLog {
+  private static final Logger log = LoggerFactory.getLogger("audit");
+  private static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(1);
+  static final int MAX_REJECTIONS_PER_WINDOW = 20;
+  private static final int MAX_REJECTED_CHARACTERS = 2_048;
+
+  /** Callers and methods tracked per window and kind of event. All further ones share one limit. */
+  static final int MAX_KEYS = 1_000;
+
+  private final LongSupplier nanoTime;
+  private final RateLimit samples = new RateLimit(1);
+  private final RateLimit rejections = new RateLimit(MAX_REJECTIONS_PER_WINDOW);
+  private final RateLimit authenticationFailures = new RateLimit(1);
+
+  AuditLog(LongSupplier nanoTime) {
+    this.nanoTime = nanoTime;
+  }
+
+  /** Logs a successful call. */
+  public void succeeded(Caller caller, String method, Supplier<String> request) {
+    write(caller, method, "OK", request.get());
+  }
+
+  /** Logs a successful call, unless this caller's use of the method was logged within a minute. */
+  public void sampled(Caller caller, String method, Supplier<String> request) {
+    if (samples.admits(caller.principal().name(), caller.address(), method)) {
+      succeeded(caller, method, request);
+    }
+  }
+
+  /** Logs a failed call with the beginning of its request. */
+  public void rejected(Caller caller, String method, Throwable cause, Supplier<String> request) {
+    String outcome = outcome(cause);
+    if (rejections.admits(caller.principal().name(), method, outcome)) {
+      write(caller, method, outcome, Ascii.truncate(request.get(), MAX_REJECTED_CHARACTERS, "..."));
+    }
+  }
+
+  /** Logs a missing, invalid, revoked or expired credential. */
+  public void authenticationFailed(String address, String method, Throwable cause) {
+    String outcome = outcome(cause);
+    if (authenticationFailures.admits(address, method, outcome)) {
+      log.atInfo()
+          .addKeyValue("method", method)
+          .addKeyValue("outcome", outcome)
+          .addKeyValue("address", address)
+          .log("authentication failed");
+    }
+  }
+
+  private static String outcome(Throwable cause) {
+    return Objects.toString(BrokerException.reasonOf(cause), "INTERNAL");
+  }
+
+  private static void write(Caller caller, String method, String outcome, String request) {
+    log.atInfo()
+        .addKeyValue("principal", caller.principal().name())
+        .addKeyValue("method", method)
+        .addKeyValue("outcome", outcome)
+        .addKeyValue("request", request)
+        .addKeyValue("address", caller.address())
+        .log("administrative call");
+  }
+
+  /** A fixed-window limit per key. */
+  private final class RateLimit {
+    private final int maxPerWindow;
+    private final Map<List<String>, Long> counts = new HashMap<>();
+    private long windowStartNanos;
+
+    RateLimit(int maxPerWindow) {
+      this.maxPerWindow = maxPerWindow;
+    }
+
+    synchronized boolean admits(String... parts) {
+      long now = nanoTime.getAsLong();
+      if (counts.isEmpty() || now - windowStartNanos >= WINDOW_NANOS) {
+        counts.clear();
+        windowStartNanos = now;
+      }
+      List<String> key = List.of(parts);
+      boolean isTracked = counts.size() < MAX_KEYS || counts.containsKey(key);
+      return counts.merge(isTracked ? key : List.of(), 1L, Long::sum) <= maxPerWindow;
+    }
+  }
+}

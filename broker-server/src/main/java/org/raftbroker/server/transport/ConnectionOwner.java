@@ -1,0 +1,30 @@
+package org.raftbroker.server.transport;
+
+import io.netty.channel.Channel;
+import io.netty.util.AttributeKey;
+import java.net.InetSocketAddress;
+
+/**
+ * The client that a connection is charged to: the first to authenticate on it, and until then its
+ * remote IP address.
+ */
+record ConnectionOwner(String name, boolean isAuthenticated) {
+  private static final AttributeKey<ConnectionOwner> KEY = AttributeKey.valueOf("raftbroker-owner");
+
+  /** Returns the owner of a connection. Any thread. */
+  static ConnectionOwner of(Channel connection) {
+    var owner = connection.attr(KEY);
+    if (owner.get() == null) {
+      String address =
+          connection.remoteAddress() instanceof InetSocketAddress remote
+              ? remote.getHostString()
+              : "";
+      owner.setIfAbsent(new ConnectionOwner(address, false));
+    }
+    return owner.get();
+  }
+
+  static void authenticate(Channel connection, String client) {
+    connection.attr(KEY).set(new ConnectionOwner(client, true));
+  }
+}

@@ -1,0 +1,90 @@
+package org.raftbroker.server.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelHandlerContext;
+import java.util.ArrayDeque;
+import java.util.Queue;
+
+/**
+ * Processes a connection's input in its owner's turns of the {@link FairScheduler}, so that floods
+ * of TLS handshakes or protocol frames delay only their sender. The socket is not read while input
+ * waits. Must precede the TLS handler; confined to the event loop.
+ */
+public final class ReadThrottle extends ChannelDuplexHandler {
+  /**
+   * Addresses are easy to obtain, so unauthenticated clients are hashed into a fixed number of
+   * queues (stochastic fairness queueing; McKenney, 1990).
+   */
+  private static final int UNAUTHENTICATED_QUEUES = 16;
+
+  private final FairScheduler scheduler;
+  private final Queue<ByteBuf> input = new ArrayDeque<>(1);
+  private Runnable cancel = () -> {};
+  private boolean isPaused;
+  private boolean wasAutoRead;
+  private boolean isReadRequested;
+
+  public ReadThrottle(FairScheduler scheduler) {
+    this.scheduler = scheduler;
+  }
+
+  @Override
+  public void channelRead(ChannelHandlerContext context, Object data) {
+    input.add((ByteBuf) data);
+    if (!isPaused) {
+      submit(context);
+      if (!input.isEmpty()) {
+        isPaused = true;
+        wasAutoRead = context.channel().config().isAutoRead();
+        context.channel().config().setAutoRead(false);
+      }
+    }
+  }
+
+  private void submit(ChannelHandlerContext context) {
+    ConnectionOwner owner = ConnectionOwner.of(context.channel());
+    Object queue =
+        owner.isAuthenticated()
+            ? owner
+            : Math.floorMod(owner.name().hashCode(), UNAUTHENTICATED_QUEUES);
+    Runnable task = () -> process(context);
+    cancel = () -> scheduler.cancel(queue, task);
+    scheduler.submit(queue, task);
+  }
+
+  private void process(ChannelHandlerContext context) {
+    if (!context.channel().isActive()) {
+      return;
+    }
+    context.fireChannelRead(input.remove());
+    if (!isPaused) {
+      return;
+    }
+    context.fireChannelReadComplete();
+    if (!input.isEmpty()) {
+      context.executor().execute(() -> submit(context));
+      return;
+    }
+    isPaused = false;
+    context.channel().config().setAutoRead(wasAutoRead);
+    if (isReadRequested) {
+      read(context);
+    }
+  }
+
+  @Override
+  public void read(ChannelHandlerContext context) {
+    isReadRequested = isPaused;
+    if (!isPaused) {
+      context.read();
+    }
+  }
+
+  @Override
+  public void handlerRemoved(ChannelHandlerContext context) {
+    cancel.run();
+    input.forEach(ByteBuf::release);
+    input.clear();
+  }
+}

@@ -1,0 +1,210 @@
+package org.raftbroker.server.transport;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+
+/**
+ * Applies backpressure to fetches and subscriptions whose responses are not being read. Such
+ * responses wait in this node's memory for HTTP/2 flow control.
+ *
+ * <p>The more memory a client and its connection already hold, the more must be free before they
+ * get any further (dynamic thresholds; Choudhury and Hahne, 1998). One connection thus gets up to a
+ * third of the budget and one client up to half, which leaves the rest to clients that do read.
+ *
+ * <p>Any thread. Callbacks run on an event loop and must not block.
+ */
+public final class ResponseBudget {
+  /** Each call may have this much unread without a reservation. */
+  static final int UNRESERVED_BYTES = 4 << 10;
+
+  /**
+   * Must be free before a call adds to its reservation, so stalled streams leave room for others.
+   */
+  private static final long GROWTH_MARGIN_BYTES = 4 << 20;
+
+  /**
+   * A growing reservation is rounded up by this much, so that small messages rarely need the lock.
+   */
+  private static final long GROWTH_BYTES = 8 << 10;
+
+  /** How often waiting responses are checked. A connection reads megabytes in this time. */
+  private static final long POLL_MILLIS = 10;
+
+  /** A connection that reads nothing for this long is stalled rather than slow. */
+  private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+  private final long maxBytes;
+  private final EventLoops loops;
+
+  // These fields, and those of flows and reservations, are guarded by this.
+  private final Map<String, Long> bytesByClient = new HashMap<>();
+  private final Map<Reservation, Waiter> waiters = new LinkedHashMap<>();
+  private long bytes;
+  private boolean isPollScheduled;
+
+  /** The responses of one client on one connection. */
+  static final class Flow {
+    private final String client;
+    private long bytes;
+    private long lastReadNanos = System.nanoTime();
+
+    Flow(String client) {
+      this.client = client;
+    }
+  }
+
+  private record Waiter(
+      long bytes,
+      long sinceNanos,
+      Runnable onGranted,
+      @Nullable Consumer<BrokerException> onStalled) {}
+
+  ResponseBudget(long maxBytes, EventLoops loops) {
+    this.maxBytes = maxBytes;
+    this.loops = loops;
+  }
+
+  synchronized long bytes() {
+    return bytes;
+  }
+
+  Reservation open(Flow flow) {
+    return new Reservation(flow);
+  }
+
+  private void poll() {
+    List<Runnable> callbacks = new ArrayList<>();
+    synchronized (this) {
+      long now = System.nanoTime();
+      for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
+        var entry = entries.next();
+        Reservation reservation = entry.getKey();
+        Waiter waiter = entry.getValue();
+        Consumer<BrokerException> onStalled = waiter.onStalled;
+        if (reservation.tryGrowTo(waiter.bytes)) {
+          callbacks.add(waiter.onGranted);
+          entries.remove();
+        } else if (onStalled != null
+            && now - Math.max(waiter.sinceNanos, reservation.flow.lastReadNanos)
+                > STALL_TIMEOUT_NANOS) {
+          BrokerException error = slowConsumer(reservation.flow, waiter);
+          callbacks.add(() -> onStalled.accept(error));
+          entries.remove();
+        }
+      }
+      isPollScheduled = false;
+      schedulePoll();
+    }
+    callbacks.forEach(Runnable::run);
+  }
+
+  private void schedulePoll() {
+    if (!isPollScheduled && !waiters.isEmpty()) {
+      isPollScheduled = true;
+      var unused = loops.next().schedule(this::poll, POLL_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private BrokerException slowConsumer(Flow flow, Waiter waiter) {
+    return new BrokerException(
+        Reason.SLOW_CONSUMER,
+        String.format(
+            "the response needs %s bytes, but %s has not read %s bytes of earlier responses, and this"
+                + " node keeps at most %s for all clients (a quarter of its heap); read the earlier"
+                + " responses, or request less at a time",
+            waiter.bytes, flow.client, bytesByClient.getOrDefault(flow.client, 0L), maxBytes));
+  }
+
+  /** The memory reserved for the unread responses of one call. */
+  public final class Reservation {
+    private final Flow flow;
+    private volatile long reserved;
+    private boolean closed;
+
+    private Reservation(Flow flow) {
+      this.flow = flow;
+    }
+
+    /** Returns how many unread bytes the reservation covers. */
+    long capacity() {
+      return UNRESERVED_BYTES + reserved;
+    }
+
+    /** Tries to raise the capacity to at least this many bytes. */
+    public boolean tryGrowTo(long capacity) {
+      if (capacity <= capacity()) {
+        return true;
+      }
+      synchronized (ResponseBudget.this) {
+        if (closed) {
+          return true; // the response will be discarded
+        }
+        long more = capacity - capacity() + (reserved > 0 ? GROWTH_BYTES : 0);
+        long margin = reserved > 0 ? GROWTH_MARGIN_BYTES : 0;
+        long ofClient = bytesByClient.getOrDefault(flow.client, 0L);
+        // An overdraft serves a client that holds nothing, even if several others have stalled.
+        boolean fits =
+            ofClient == 0
+                ? bytes < maxBytes + maxBytes / 2
+                : more + margin + flow.bytes + ofClient <= maxBytes - bytes;
+        if (fits) {
+          resize(reserved + more);
+        }
+        return fits;
+      }
+    }
+
+    /** Waits until {@link #tryGrowTo} succeeds. Without {@code onStalled}, there is no timeout. */
+    public void await(
+        long capacity, Runnable onGranted, @Nullable Consumer<BrokerException> onStalled) {
+      synchronized (ResponseBudget.this) {
+        waiters.put(this, new Waiter(capacity, System.nanoTime(), onGranted, onStalled));
+        schedulePoll();
+      }
+    }
+
+    /** Returns the error that explains why the call is waiting; null if it is not. */
+    public @Nullable BrokerException waitReason() {
+      synchronized (ResponseBudget.this) {
+        Waiter waiter = waiters.get(this);
+        return waiter == null ? null : slowConsumer(flow, waiter);
+      }
+    }
+
+    /** Releases all capacity above this many bytes. */
+    void shrinkTo(long capacity) {
+      long kept = Math.max(0, capacity - UNRESERVED_BYTES);
+      if (kept < reserved) {
+        synchronized (ResponseBudget.this) {
+          resize(kept);
+          flow.lastReadNanos = System.nanoTime();
+        }
+      }
+    }
+
+    void close() {
+      synchronized (ResponseBudget.this) {
+        closed = true;
+        waiters.remove(this);
+        shrinkTo(0);
+      }
+    }
+
+    private void resize(long size) {
+      long more = size - reserved;
+      reserved = size;
+      bytes += more;
+      flow.bytes += more;
+      bytesByClient.merge(flow.client, more, Long::sum);
+      bytesByClient.remove(flow.client, 0L);
+    }
+  }
+}

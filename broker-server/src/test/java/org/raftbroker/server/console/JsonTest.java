@@ -1,0 +1,41 @@
+package org.raftbroker.server.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.code_intelligence.jazzer.junit.FuzzTest;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.proto.PublishRequest;
+
+final class JsonTest {
+  @Test
+  void rejectsDeeplyNestedLists() {
+    String json = "{\"headers\":" + "[".repeat(30_000) + "]".repeat(30_000) + "}";
+
+    assertThatThrownBy(() -> Json.read(json, PublishRequest.newBuilder()))
+        .isInstanceOf(Refusal.class);
+  }
+
+  /** The only permitted failure is a {@link Refusal}. {@code testing/fuzz} runs Jazzer. */
+  @Tag("slow")
+  @EnabledIfEnvironmentVariable(
+      named = "JAZZER_FUZZ",
+      matches = "1",
+      disabledReason = "Jazzer instruments the whole JVM")
+  @ValueSource(
+      strings =
+          "{\"subject\":\"a\",\"body\":\"YQ==\",\"expectedLastId\":1e3,\"headers\":{\"k\":\"v\"}}")
+  @FuzzTest(maxDuration = "60s")
+  void decodesOrRejectsAnyText(@Nullable String json) {
+    try {
+      assertThat(Json.write(Json.read(String.valueOf(json), PublishRequest.newBuilder())))
+          .contains("subject");
+    } catch (Refusal e) {
+      assertThat(e.status()).isEqualTo(400);
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package org.raftbroker.server.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.server.transport.ResponseBudget.Flow;
+import org.raftbroker.server.transport.ResponseBudget.Reservation;
+
+final class ResponseBudgetTest {
+  private static final long MAX_BYTES = 54 << 20;
+  private static final int LARGEST = 4 << 20;
+
+  private final EventLoops loops = new EventLoops(1);
+  private final ResponseBudget budget = new ResponseBudget(MAX_BYTES, loops);
+
+  @AfterEach
+  void stop() {
+    loops.close(Duration.ofSeconds(5));
+  }
+
+  /** The budget was once shared per connection, so twelve connections of one key used it up. */
+  @Test
+  void oneClientGetsAboutHalfHoweverManyConnectionsItOpens() {
+    for (int i = 0; i < 100; i++) {
+      fill(new Flow("greedy"));
+    }
+
+    assertThat(budget.bytes()).isBetween(MAX_BYTES / 3, MAX_BYTES / 2 + LARGEST);
+  }
+
+  @Test
+  void aStalledConnectionLeavesRoomForTheOtherConnectionsOfItsClient() {
+    fill(new Flow("shop"));
+
+    assertThat(budget.open(new Flow("shop")).tryGrowTo(LARGEST)).isTrue();
+  }
+
+  @Test
+  void aClientThatReadsIsServedWhileSeveralOthersStall() {
+    for (int i = 0; i < 80; i++) {
+      fill(new Flow("greedy" + i / 10));
+    }
+
+    assertThat(budget.open(new Flow("shop")).tryGrowTo(LARGEST)).isTrue();
+  }
+
+  @Test
+  void aWaitingResponseProceedsWhenEarlierOnesAreRead() {
+    Flow flow = new Flow("shop");
+    List<Reservation> earlier = fill(flow);
+    Reservation waiting = budget.open(flow);
+    CompletableFuture<Boolean> granted = new CompletableFuture<>();
+    waiting.await(LARGEST, () -> granted.complete(true), null);
+    assertThat(waiting.waitReason()).hasMessageContaining("shop has not read");
+
+    earlier.forEach(reservation -> reservation.shrinkTo(0));
+
+    assertThat(granted).succeedsWithin(Duration.ofSeconds(20));
+    waiting.close();
+    assertThat(budget.bytes()).isZero();
+  }
+
+  private List<Reservation> fill(Flow flow) {
+    List<Reservation> held = new ArrayList<>();
+    for (int size : new int[] {LARGEST, 100_000}) {
+      for (Reservation next = budget.open(flow); next.tryGrowTo(size); next = budget.open(flow)) {
+        held.add(next);
+      }
+    }
+    return held;
+  }
+}
