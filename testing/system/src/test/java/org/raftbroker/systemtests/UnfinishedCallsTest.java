@@ -133,7 +133,7 @@ class UnfinishedCallsTest {
   }
 
   @Test
-  void compressedRequestsCountWithTheirRealSize() throws IOException {
+  void compressedRequestsAreNotAllInflatedAtOnce() throws IOException {
     Connection connection = connect(BrokerGrpc.getBroadcastMethod(), 80);
     byte[] request = compressed(LARGE);
 
@@ -144,7 +144,7 @@ class UnfinishedCallsTest {
     }
     cluster.node(1).resume();
 
-    connection.awaitCancelled(60);
+    connection.awaitRead();
     assertOthersAreServed();
   }
 
