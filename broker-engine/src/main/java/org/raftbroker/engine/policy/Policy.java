@@ -54,6 +54,17 @@ public final class Policy {
       prefixes(tenant).forEach(prefix -> tenantByPrefix.put(prefix, tenant));
     }
     tenants = withImplicitTenants();
+    grantsByName.forEach((name, grants) -> clientByName.put(name, client(name, grants)));
+  }
+
+  private String client(String grantee, List<Grant> grants) {
+    List<String> clients =
+        grants.stream()
+            .map(grant -> tenantOf(Subject.accepted(grant.subjects.prefix())))
+            .map(tenant -> tenant == null ? grantee : "tenant:" + tenant.getName())
+            .distinct()
+            .toList();
+    return clients.size() == 1 ? clients.get(0) : grantee;
   }
 
   /** Adds a tenant for each prefix that permissions name outside the declared tenants. */
@@ -73,19 +84,6 @@ public final class Policy {
     String after = prefixes.ceilingKey(prefix);
     return (before != null && prefix.startsWith(before))
         || (after != null && after.startsWith(prefix));
-    grantsByName.forEach(
-        (name, grants) -> {
-          List<String> clients =
-              grants.stream()
-                  .map(
-                      grant -> {
-                        Tenant tenant = tenantOf(Subject.accepted(grant.subjects.prefix()));
-                        return tenant == null ? name : "tenant:" + tenant.getName();
-                      })
-                  .distinct()
-                  .toList();
-          clientByName.put(name, clients.size() == 1 ? clients.get(0) : name);
-        });
   }
 
   /** Decodes the policy of a cluster map. */
