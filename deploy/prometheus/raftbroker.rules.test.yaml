@@ -367,6 +367,21 @@ tests:
               description: "Run brokerctl cluster to see the shard and the last error."
               runbook: "docs/operations.md#a-background-task-is-failing"
       - {alertname: RaftBrokerTaskFailing, eval_time: 20m, exp_alerts: []}
+  - name: "RaftBrokerClusterIdsDiffer: fires while the condition lasts"
+    interval: 1m
+    input_series:
+      - {series: 'broker_foreign_nodes{job="raftbroker", instance="n1:1"}', values: '0x5 2x10 0x10'}
+    alert_rule_test:
+      - {alertname: RaftBrokerClusterIdsDiffer, eval_time: 6m, exp_alerts: []}
+      - alertname: RaftBrokerClusterIdsDiffer
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: page, job: raftbroker, instance: "n1:1"}
+            exp_annotations:
+              summary: "Nodes with another cluster ID are contacting n1:1"
+              description: "Two clusters share one name, and may assign the same message IDs."
+              runbook: "docs/operations.md#cluster-ids-differ"
+      - {alertname: RaftBrokerClusterIdsDiffer, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerCertificateExpiring: until it is renewed"
     interval: 1m
     input_series:

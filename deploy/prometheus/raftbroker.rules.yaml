@@ -169,6 +169,15 @@ groups:
           summary: Background task {{ $labels.task }} is failing or stuck on {{ $labels.instance }}
           description: Run brokerctl cluster to see the shard and the last error.
           runbook: docs/operations.md#a-background-task-is-failing
+      - alert: RaftBrokerClusterIdsDiffer
+        expr: broker_foreign_nodes > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: Nodes with another cluster ID are contacting {{ $labels.instance }}
+          description: Two clusters share one name, and may assign the same message IDs.
+          runbook: docs/operations.md#cluster-ids-differ
       - alert: RaftBrokerCertificateExpiring
         expr: broker_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         for: 5m

@@ -2,8 +2,10 @@ package org.raftbroker.cli;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.raftbroker.cli.ClusterView.MemberView;
@@ -22,6 +24,7 @@ final class ClusterProblems {
 
   static List<String> of(ClusterView view) {
     List<String> problems = new ArrayList<>();
+    ofClusterIds(view, problems);
     ofMembers(view, problems);
     // Shards move one after another, so one that waits is only a problem if none is moving.
     boolean moving = view.shards().stream().anyMatch(ShardReplicas::hasBegunToMove);
@@ -33,6 +36,20 @@ final class ClusterProblems {
       }
     }
     return problems;
+  }
+
+  private static void ofClusterIds(ClusterView view, List<String> problems) {
+    Map<String, List<String>> membersById = new TreeMap<>();
+    for (MemberView member : view.members()) {
+      if (!member.clusterId().isEmpty()) {
+        membersById
+            .computeIfAbsent(member.clusterId(), id -> new ArrayList<>())
+            .add(member.member().getId());
+      }
+    }
+    if (membersById.size() > 1) {
+      problems.add("members have different cluster IDs: " + membersById);
+    }
   }
 
   private static void ofMembers(ClusterView view, List<String> problems) {

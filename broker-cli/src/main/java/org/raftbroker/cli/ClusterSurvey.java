@@ -106,9 +106,10 @@ final class ClusterSurvey {
   private static MemberView view(Asked asked) throws InterruptedException {
     Member member = asked.member;
     try {
-      return new MemberView(member, asked.node.get(), "");
+      ClusterDescription own = map(asked);
+      return new MemberView(member, asked.node.get(), "", own == null ? "" : own.getClusterId());
     } catch (ExecutionException e) {
-      return new MemberView(member, null, Failure.of(requireRefusal(member, e)).text());
+      return new MemberView(member, null, Failure.of(requireRefusal(member, e)).text(), "");
     }
   }
 
@@ -129,7 +130,12 @@ final class ClusterSurvey {
   }
 
   private void takeIfNewer(@Nullable ClusterDescription other) {
-    if (other != null && (map == null || other.getVersion() > map.getVersion())) {
+    // Versions of different clusters are not comparable.
+    if (other != null
+        && (map == null
+            || (other.getVersion() > map.getVersion()
+                && (map.getClusterId().isEmpty()
+                    || map.getClusterId().equals(other.getClusterId()))))) {
       map = other;
     }
   }

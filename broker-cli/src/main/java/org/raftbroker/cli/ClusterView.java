@@ -27,8 +27,12 @@ import org.raftbroker.proto.admin.ShardPlacement;
  */
 record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDescription map) {
 
-  /** A member with its own description, or else the problem why it did not answer. */
-  record MemberView(Member member, @Nullable NodeDescription description, String problem) {
+  /**
+   * A member with its own description, or else the problem why it did not answer. The cluster ID is
+   * empty if it is unknown.
+   */
+  record MemberView(
+      Member member, @Nullable NodeDescription description, String problem, String clusterId) {
     boolean up() {
       return description != null;
     }

@@ -92,7 +92,7 @@ class SplitPlanTest {
             .map(
                 node ->
                     new ClusterView.MemberView(
-                        Member.newBuilder().setId(node.getNodeId()).build(), node.build(), ""))
+                        Member.newBuilder().setId(node.getNodeId()).build(), node.build(), "", ""))
             .toList(),
         map.build());
   }

@@ -1,5 +1,6 @@
 package org.raftbroker.tls;
 
+import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -14,14 +15,15 @@ public record NodeCredentials(
     String cluster,
     String id,
     @Nullable NodeCertificates certificates,
-    Supplier<String> clusterId) {
+    Supplier<String> clusterId,
+    ClusterSightings sightings) {
   /** Creates the credentials of a node that does not know its cluster's id. */
   public NodeCredentials(String cluster, String id, @Nullable NodeCertificates certificates) {
-    this(cluster, id, certificates, () -> "");
+    this(cluster, id, certificates, () -> "", new ClusterSightings(System::nanoTime));
   }
 
   public NodeCredentials withClusterId(Supplier<String> known) {
-    return new NodeCredentials(cluster, id, certificates, known);
+    return new NodeCredentials(cluster, id, certificates, known, sightings);
   }
 
   /** Returns whether an id is of another cluster; false while one of the two ids is unknown. */
@@ -36,6 +38,14 @@ public record NodeCredentials(
         "%s has the data of cluster %s, but %s of cluster %s; stop the node of the wrong cluster,"
             + " or start it with an empty directory (node.dataDir)",
         otherNodeId, otherClusterId, id, clusterId.get());
+  }
+
+  /** Returns an explanation for each node of another cluster that recently made contact. */
+  public List<String> foreignNodes() {
+    return sightings.recent().entrySet().stream()
+        .filter(seen -> isForeign(seen.getValue()))
+        .map(seen -> whyForeign(seen.getKey(), seen.getValue()))
+        .toList();
   }
 
   /** Returns the name that this node tells others, which is also the URI in its certificate. */

@@ -92,6 +92,7 @@ public final class BrokerNode {
 
   private final NodeConfig config;
   private final BrokerMetrics metrics = new BrokerMetrics();
+  private final NodeCredentials own;
   private final EventLoops loops;
   private final ClusterClock clock;
   private final boolean recoverFromArchive;
@@ -150,7 +151,7 @@ public final class BrokerNode {
             cluster.shards(),
             archived,
             config.disk());
-    NodeCredentials own = named.withClusterId(data::clusterId);
+    own = named.withClusterId(data::clusterId);
     CurrentMap map = new CurrentMap(ControlPlane.firstMap(config));
     membership = MembershipProvider.of(config, self.withDisk(data.disk()), own, map);
     PeerCredentials credentials = new PeerCredentials(own, cluster.shards(), archived);
@@ -216,7 +217,7 @@ public final class BrokerNode {
     applied = ApplyListener.all(delivery, dispatchers, matches, sweepers);
     controlPlane =
         new ControlPlane(
-            config, version, map, ratis, peers, membership, sharedStorage, clock, applied);
+            config, version, map, ratis, own, peers, membership, sharedStorage, clock, applied);
     security =
         new Security(config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock);
     ratis.shards().watch(shard -> shard.useTenants(() -> security.policy.get().tenants()));
@@ -293,6 +294,7 @@ public final class BrokerNode {
     metrics.watch(dispatchers);
     metrics.watchPatterns(patterns::subscriptions);
     metrics.watch(membership);
+    metrics.watchForeignNodes(() -> own.foreignNodes().size());
     metrics.watch(scheduler.tasks());
     metrics.watch(config.node().dataDir(), budget.reserveBytes());
     metrics.watchBackup(() -> map.map().backupMillis());
@@ -414,6 +416,7 @@ public final class BrokerNode {
    * flood others with calls.
    */
   Readiness hurry(Duration patience) throws InterruptedException {
+    controlPlane.discovery().skipListening();
     CountDownLatch ready = new CountDownLatch(1);
     // Not among the node's tasks, because it ends; the regular tasks report lasting failures.
     BackgroundTask startup = new BackgroundTasks(System::nanoTime).register("startup");
@@ -438,6 +441,7 @@ public final class BrokerNode {
    */
   private List<String> problems() {
     List<String> problems = new ArrayList<>(readiness().reasons());
+    problems.addAll(own.foreignNodes());
     problems.addAll(scheduler.tasks().problems());
     return problems;
   }

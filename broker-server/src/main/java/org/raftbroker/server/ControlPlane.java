@@ -16,6 +16,7 @@ import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
 import org.raftbroker.raft.placement.Placement;
 import org.raftbroker.raft.ratis.RatisNode;
+import org.raftbroker.server.cluster.ClusterDiscovery;
 import org.raftbroker.server.cluster.ClusterJoin;
 import org.raftbroker.server.cluster.ClusterService;
 import org.raftbroker.server.cluster.CurrentMap;
@@ -32,6 +33,7 @@ import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.server.restore.Restore;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.Scheduler;
+import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,6 +51,8 @@ final class ControlPlane {
   private final MapEditor editor;
   private final MapWatcher follower;
   private final Restore restore;
+  private final NodeCredentials credentials;
+  private final ClusterDiscovery discovery;
   private final ClusterJoin join;
   private final PlacementDriver placement;
   private final UpgradeDriver upgrade;
@@ -57,6 +61,7 @@ final class ControlPlane {
 
   // Only touched by threads that deliver a new map, one at a time.
   private int warnedOfReplicas;
+  private boolean warnedOfMembers;
 
   /** Starts nothing yet. The {@code listener} is for the replicas that this node gets. */
   ControlPlane(
@@ -64,6 +69,7 @@ final class ControlPlane {
       String version,
       CurrentMap map,
       RatisNode ratis,
+      NodeCredentials credentials,
       PeerConnections peers,
       Membership membership,
       @Nullable SharedStorage sharedStorage,
@@ -71,6 +77,7 @@ final class ControlPlane {
       ApplyListener listener) {
     this.config = config;
     this.ratis = ratis;
+    this.credentials = credentials;
     Member self = membership.self();
     map.watch(ratis::follow);
     map.watch(this::compareWithConfiguration);
@@ -95,14 +102,20 @@ final class ControlPlane {
             clock);
     splits = new SplitRecorder(editor, ratis.shards());
     restore = new Restore(config.restore(), ratis, firstMap(config), self.id());
+    discovery =
+        new ClusterDiscovery(
+            config.cluster().members().stream().map(Member::id).toList(),
+            credentials,
+            membership,
+            peers);
     join =
         new ClusterJoin(
             disk(listener),
             clusterMember(self).withProgram(version, FeatureLevel.supported()),
             () -> bootstrapAnswer(self),
-            peers,
+            discovery,
             editor);
-    service = new ClusterService(() -> bootstrapAnswer(self), map);
+    service = new ClusterService(() -> bootstrapAnswer(self), map, membership::reportContact);
   }
 
   /** Returns the map that a new cluster starts with. */
@@ -133,6 +146,15 @@ final class ControlPlane {
   }
 
   private void compareWithConfiguration(ClusterMap known) {
+    if (!warnedOfMembers
+        && known.members().size() > 1
+        && config.cluster().members().stream()
+            .allMatch(member -> member.id().equals(credentials.id()))) {
+      warnedOfMembers = true;
+      log.atWarn()
+          .log(
+              "the cluster has grown; add the other members to this node's cluster.members, so that it waits for them if it loses its disk while they are down");
+    }
     if (known.replicas() != config.cluster().replicas() && known.replicas() != warnedOfReplicas) {
       warnedOfReplicas = known.replicas();
       log.atWarn()
@@ -150,6 +172,7 @@ final class ControlPlane {
         .setMemberId(self.id())
         .setDisk(self.disk())
         .setBootstrapped(!isUndecided) // it may have voted
+        .setJoining(!isUndecided && ratis.clusterId().isEmpty())
         .putAllFirstDisks(ratis.firstDisks())
         .setShards(cluster.shards())
         .setReplicas(cluster.replicas())
@@ -216,6 +239,9 @@ final class ControlPlane {
 
   /** Returns what keeps this node out of the cluster, as text for people; null if nothing does. */
   @Nullable String waitsFor() {
+    if (join.isAloneInNewCluster() && !credentials.foreignNodes().isEmpty()) {
+      return "this node bootstrapped a new cluster, but members of an earlier cluster have appeared; restart it with an empty directory (node.dataDir) to join them, or stop them";
+    }
     String restoring = restore.progress();
     return restoring == null ? join.waitsFor() : restoring;
   }
@@ -232,6 +258,7 @@ final class ControlPlane {
       log.atWarn().log("restore.from has no effect, because this disk belongs to a cluster");
     }
     follower.start(upkeep);
+    discovery.start(upkeep);
     join.start(upkeep);
     placement.start(upkeep);
     upgrade.start(upkeep);
@@ -251,6 +278,10 @@ final class ControlPlane {
 
   ClusterService service() {
     return service;
+  }
+
+  ClusterDiscovery discovery() {
+    return discovery;
   }
 
   ClusterJoin join() {

@@ -77,6 +77,7 @@ public final class AuthenticatedSocket extends Socket {
     }
     peerId = id;
     peerClusterId = readName();
+    own.sightings().record(peerId, peerClusterId);
     if (!isClient) {
       introduce(); // before a refusal, so that the other end can explain it, too
     }

@@ -47,8 +47,9 @@ class RpcServerTest {
 
   @Test
   void anotherClusterIdIsRefusedAsSoonAsTheOwnIsKnown() throws IOException {
-    NodeCredentials survivor = new NodeCredentials("test", "n2", null, () -> "old");
+    NodeCredentials survivor = new NodeCredentials("test", "n2", null).withClusterId(() -> "old");
     try (RpcConnection earlier = RpcConnection.open("n1", address, survivor)) {
+      var unused = earlier.call(ECHO, new byte[0], () -> {}); // awaits the server's handshake
       clusterId.set("restored");
 
       assertThatThrownBy(() -> earlier.call(ECHO, new byte[0], () -> {}))

@@ -5,14 +5,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 
 /**
- * Decides what a node with an empty disk does, based on the answers of the other first members.
+ * Decides what a node with an empty disk does, based on what it has learned about all other nodes.
  * Pure.
  *
  * <p>An empty disk belongs either to a new cluster, or to a node that has lost everything it ever
@@ -20,6 +22,9 @@ import org.raftbroker.proto.cluster.BootstrapResponse;
  * the others lose messages. The cluster is new only if all first members answer that they have no
  * data either. It is not new if one of them may have voted, unless that member knows this very disk
  * as one of the first disks.
+ *
+ * <p>Members that joined later count as well, because they may be the only ones that still have
+ * data.
  */
 final class Bootstrap {
   private Bootstrap() {}
@@ -36,24 +41,41 @@ final class Bootstrap {
   record Wait(String why) implements Decision {}
 
   /**
+   * What this node has learned about the nodes that are not initial members.
+   *
+   * @param withData nodes that belong to an existing cluster
+   * @param unreachable nodes that are expected to exist, but do not respond
+   * @param isComplete whether the membership provider has responded, and unknown nodes have had
+   *     time to announce themselves
+   */
+  record Discovery(SortedSet<String> withData, SortedSet<String> unreachable, boolean isComplete) {}
+
+  /**
    * Decides what this node does.
    *
    * @param own what this node answers to the others
    * @param answers of all other first members, by id; null if there is none
    */
   static Decision decide(
-      BootstrapResponse own, SortedMap<String, @Nullable BootstrapResponse> answers) {
+      BootstrapResponse own,
+      SortedMap<String, @Nullable BootstrapResponse> answers,
+      Discovery discovery) {
     String selfId = own.getMemberId();
     String disk = own.getDisk();
     SortedMap<String, String> disks = new TreeMap<>(Map.of(selfId, disk));
-    List<String> silent = new ArrayList<>();
+    List<String> silent = new ArrayList<>(discovery.unreachable());
+    SortedSet<String> withData = new TreeSet<>(discovery.withData());
     for (Map.Entry<String, @Nullable BootstrapResponse> entry : answers.entrySet()) {
       BootstrapResponse answer = entry.getValue();
       if (answer != null && answer.getBootstrapped()) {
-        return disk.equals(answer.getFirstDisksMap().get(selfId))
-            ? new Begin(new TreeMap<>(answer.getFirstDisksMap()), answer.getRestorePoint())
-            : new Join(entry.getKey() + " already has data and does not know this disk");
+        if (disk.equals(answer.getFirstDisksMap().get(selfId))) {
+          return new Begin(new TreeMap<>(answer.getFirstDisksMap()), answer.getRestorePoint());
+        }
+        withData.add(entry.getKey());
       }
+    }
+    if (!withData.isEmpty()) {
+      return new Join(withData.first() + " already has data and does not know this disk");
     }
     for (Map.Entry<String, @Nullable BootstrapResponse> entry : answers.entrySet()) {
       BootstrapResponse answer = entry.getValue();
@@ -70,6 +92,10 @@ final class Bootstrap {
       } else {
         disks.put(entry.getKey(), answer.getDisk());
       }
+    }
+    if (silent.isEmpty() && !discovery.isComplete()) {
+      return new Wait(
+          "this disk is empty; waiting for the membership provider, and for members of an existing cluster, before bootstrapping a new cluster");
     }
     return silent.isEmpty()
         ? new Begin(disks, own.getRestorePoint())

@@ -3,9 +3,7 @@ package org.raftbroker.server.cluster;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -23,7 +21,6 @@ import org.raftbroker.server.cluster.Bootstrap.Begin;
 import org.raftbroker.server.cluster.Bootstrap.Decision;
 import org.raftbroker.server.cluster.Bootstrap.Join;
 import org.raftbroker.server.cluster.Bootstrap.Wait;
-import org.raftbroker.server.peer.PeerConnections;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
@@ -46,13 +43,14 @@ public final class ClusterJoin {
   private final Disk disk;
   private final ClusterMember self;
   private final Supplier<BootstrapResponse> ownAnswer;
-  private final PeerConnections peers;
+  private final ClusterDiscovery discovery;
   private final MapEditor editor;
   private final CompletableFuture<String> tooOld = new CompletableFuture<>();
 
   private volatile @Nullable String waitsFor = "the node has just started";
   private boolean registered;
   private volatile boolean removed;
+  private volatile boolean bootstrappedEmpty;
 
   public interface Disk {
     /** Returns whether this disk is not part of a cluster yet. */
@@ -83,12 +81,12 @@ public final class ClusterJoin {
       Disk disk,
       ClusterMember self,
       Supplier<BootstrapResponse> ownAnswer,
-      PeerConnections peers,
+      ClusterDiscovery discovery,
       MapEditor editor) {
     this.disk = disk;
     this.self = self;
     this.ownAnswer = ownAnswer;
-    this.peers = peers;
+    this.discovery = discovery;
     this.editor = editor;
   }
 
@@ -100,6 +98,11 @@ public final class ClusterJoin {
   /** Returns what keeps this node out of the cluster, as text for people; null if nothing does. */
   public @Nullable String waitsFor() {
     return waitsFor;
+  }
+
+  /** Returns whether this process bootstrapped an empty cluster, and is still its only member. */
+  public boolean isAloneInNewCluster() {
+    return bootstrappedEmpty && editor.current().map().members().size() == 1;
   }
 
   /** Returns whether this node was a member and has been removed from the cluster. */
@@ -153,6 +156,7 @@ public final class ClusterJoin {
         return; // the next step decides again, because a disk may have been replaced meanwhile
       }
       disk.bootstrap(begin.firstDisks(), begin.restorePoint());
+      bootstrappedEmpty = begin.restorePoint().isEmpty();
       log.atInfo()
           .addKeyValue("firstMembers", begin.firstDisks().keySet())
           .log("the cluster is new; this node is one of its first members");
@@ -172,35 +176,17 @@ public final class ClusterJoin {
    */
   private Decision decide(List<String> firstMembers) throws IOException, InterruptedException {
     BootstrapResponse own = ownAnswer.get();
-    SortedMap<String, @Nullable BootstrapResponse> answers = askAll(firstMembers);
+    Bootstrap.Discovery found = discovery.search();
+    SortedMap<String, @Nullable BootstrapResponse> answers = discovery.ask(firstMembers);
     List<BootstrapResponse> given = answers.values().stream().flatMap(Stream::ofNullable).toList();
     // A node that joins needs no backup, which may be long gone.
-    if (given.stream().noneMatch(BootstrapResponse::getBootstrapped)) {
+    if (found.withData().isEmpty()
+        && given.stream().noneMatch(BootstrapResponse::getBootstrapped)) {
       disk.chooseRestorePoint(given.stream().map(BootstrapResponse::getRestorePoint).toList());
     }
     return own.equals(ownAnswer.get())
-        ? Bootstrap.decide(own, answers)
+        ? Bootstrap.decide(own, answers, found)
         : new Wait("the first members are agreeing on the backup to restore");
-  }
-
-  private SortedMap<String, @Nullable BootstrapResponse> askAll(List<String> firstMembers)
-      throws InterruptedException {
-    SortedMap<String, CompletableFuture<BootstrapResponse>> questions = new TreeMap<>();
-    for (String id : firstMembers) {
-      if (!id.equals(self.id())) {
-        questions.put(id, peers.bootstrap(id));
-      }
-    }
-    SortedMap<String, @Nullable BootstrapResponse> answers = new TreeMap<>();
-    for (Map.Entry<String, CompletableFuture<BootstrapResponse>> asked : questions.entrySet()) {
-      try {
-        answers.put(asked.getKey(), asked.getValue().get());
-      } catch (ExecutionException e) {
-        log.atDebug().setCause(e).addKeyValue("member", asked.getKey()).log("no answer");
-        answers.put(asked.getKey(), null);
-      }
-    }
-    return answers;
   }
 
   /**
@@ -210,7 +196,8 @@ public final class ClusterJoin {
   private void register() throws IOException, InterruptedException {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
-      wait("no reachable node knows the cluster map yet");
+      wait(
+          "no reachable node knows the cluster map yet; cluster.members must list at least one running member");
       return;
     }
     if (!current.map().levels().isSupported()) {

@@ -1,6 +1,7 @@
 package org.raftbroker.server.cluster;
 
 import io.grpc.stub.StreamObserver;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
 import org.raftbroker.proto.cluster.BootstrapRequest;
@@ -10,6 +11,7 @@ import org.raftbroker.proto.cluster.ClusterGrpc;
 import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.proto.cluster.ReadClockRequest;
 import org.raftbroker.raft.placement.ClusterMapCodec;
+import org.raftbroker.server.membership.Member;
 
 /**
  * Answers other nodes' questions about the cluster. Runs on event loops and never blocks. Its
@@ -18,15 +20,19 @@ import org.raftbroker.raft.placement.ClusterMapCodec;
 public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   private final Supplier<BootstrapResponse> self;
   private final CurrentMap current;
+  private final Consumer<Member> contacts;
 
   /** Creates the service; {@code self} is what this node knows of itself and its disk. */
-  public ClusterService(Supplier<BootstrapResponse> self, CurrentMap current) {
+  public ClusterService(
+      Supplier<BootstrapResponse> self, CurrentMap current, Consumer<Member> contacts) {
+    this.contacts = contacts;
     this.self = self;
     this.current = current;
   }
 
   @Override
   public void bootstrap(BootstrapRequest request, StreamObserver<BootstrapResponse> response) {
+    Member.of(request.getMemberMap()).ifPresent(contacts);
     response.onNext(self.get());
     response.onCompleted();
   }

@@ -27,11 +27,13 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
           call,
           Code.PERMISSION_DENIED,
           "the caller lacks the certificate of the node that it claims to be");
-    } else if (mismatch != null) {
-      refuse(call, Code.FAILED_PRECONDITION, mismatch);
     } else {
-      MeteredCall.current().chargeToIntermediary("peer:" + id);
-      return next.startCall(call, headers);
+      own.recordCaller(id, headers);
+      if (mismatch == null) {
+        MeteredCall.current().chargeToIntermediary("peer:" + id);
+        return next.startCall(call, headers);
+      }
+      refuse(call, Code.FAILED_PRECONDITION, mismatch);
     }
     return new ServerCall.Listener<>() {};
   }

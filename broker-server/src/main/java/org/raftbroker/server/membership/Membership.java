@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -44,6 +45,9 @@ public final class Membership implements AutoCloseable {
 
   private static final Duration FORGET_PERIOD = Duration.ofMinutes(1);
 
+  /** One reachable contact is enough to get the cluster map. */
+  private static final int MAX_CONTACTS = 64;
+
   private final Member self;
   private final Map<String, Member> listedById;
   private final Presence unseen;
@@ -51,8 +55,9 @@ public final class Membership implements AutoCloseable {
   private final List<MemberSource> sources;
   private final List<Consumer<MemberChange>> listeners = new CopyOnWriteArrayList<>();
 
-  // The reports of the sources. Guarded by this, as are the next two fields.
+  // The reports of the sources. Guarded by this, as are the next three fields.
   private final Map<String, Sighting> sightingById = new HashMap<>();
+  private final Map<String, Member> contactById = new HashMap<>();
   private Map<String, Member> mappedById = Map.of();
   private Set<String> scaledAway = Set.of();
 
@@ -163,9 +168,37 @@ public final class Membership implements AutoCloseable {
     }
   }
 
+  /** Reports a node that has announced itself. It counts only until the cluster map is known. */
+  public synchronized void reportContact(Member member) {
+    if (mappedById.isEmpty() && contactById.size() < MAX_CONTACTS) {
+      contactById.put(member.id(), member);
+      update();
+    }
+  }
+
+  /**
+   * Returns the IDs of all nodes that may have data, whether they are up or not. Empty while a
+   * source cannot tell yet.
+   */
+  public Optional<Set<String>> expectedIds() {
+    Set<String> ids = new TreeSet<>();
+    for (MemberSource source : sources) {
+      Optional<Set<String>> expected = source.expectedIds();
+      if (expected.isEmpty()) {
+        return Optional.empty();
+      }
+      ids.addAll(expected.get());
+    }
+    members().stream()
+        .filter(view -> view.presence() != Presence.LEFT)
+        .forEach(view -> ids.add(view.id()));
+    return Optional.of(ids);
+  }
+
   /** Reports the members that the cluster map lists now. */
   public synchronized void reportMapped(Collection<Member> members) {
     mappedById = byId(members);
+    contactById.clear();
     update();
   }
 
@@ -192,6 +225,7 @@ public final class Membership implements AutoCloseable {
   /** What was seen takes precedence over the cluster map, and the map over the configuration. */
   private SortedMap<String, MemberView> views() {
     SortedMap<String, MemberView> views = new TreeMap<>();
+    contactById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
     listedById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
     mappedById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
     for (Sighting sighting : sightingById.values()) {

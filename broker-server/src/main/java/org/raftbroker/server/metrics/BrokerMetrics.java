@@ -214,6 +214,14 @@ public final class BrokerMetrics
         () -> skewMillis.getAsLong() / 1e3);
   }
 
+  /** Adds the number of nodes with another cluster ID. Call once. */
+  public void watchForeignNodes(IntSupplier count) {
+    gauge(
+        "broker.foreign.nodes",
+        "Nodes with another cluster ID that recently contacted this node",
+        count::getAsInt);
+  }
+
   /** Adds the latest time that a backup can restore. Call once. */
   public void watchBackup(LongSupplier untilMillis) {
     gauge(

@@ -150,12 +150,21 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         .thenApply(BroadcastResponse::getReached);
   }
 
-  /** Asks one of the first members whether the cluster is new. */
+  /** Asks a member whether the cluster is new. */
   public CompletableFuture<BootstrapResponse> bootstrap(String memberId) {
     return ask(
         memberId,
         ClusterGrpc.getBootstrapMethod(),
         BootstrapRequest.getDefaultInstance(),
+        ANSWER_TIMEOUT);
+  }
+
+  /** Tells a member that this node has data, and where to reach it. */
+  public CompletableFuture<BootstrapResponse> announce(String memberId) {
+    return ask(
+        memberId,
+        ClusterGrpc.getBootstrapMethod(),
+        BootstrapRequest.newBuilder().putAllMember(membership.self().toTexts()).build(),
         ANSWER_TIMEOUT);
   }
 

@@ -29,6 +29,11 @@ public record PeerCredentials(NodeCredentials node, int shards, boolean archive)
     headers.put(ARCHIVE, Boolean.toString(archive));
   }
 
+  /** Records the cluster ID of a caller that has proved its name. */
+  public void recordCaller(String callerId, Metadata headers) {
+    node.sightings().record(callerId, Objects.requireNonNullElse(headers.get(CLUSTER_ID), ""));
+  }
+
   /** Returns why the caller cannot be in one cluster with this node; null if it can. */
   public @Nullable String mismatch(String callerId, Metadata headers) {
     String clusterId = Objects.requireNonNullElse(headers.get(CLUSTER_ID), "");

@@ -2,9 +2,12 @@ package org.raftbroker.server.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.cluster.BootstrapResponse;
@@ -89,8 +92,50 @@ class BootstrapTest {
             wait -> assertThat(wait.why()).contains("address of n2", "calls itself n3"));
   }
 
+  /**
+   * Initial members with new disks used to ignore later members, and bootstrapped a second cluster.
+   */
+  @Test
+  void joinsALaterMemberWithDataAlthoughAllInitialMembersAreEmpty() {
+    for (var initial : List.of(answers(), answers(empty("n2", "d2"), empty("n3", "d3")))) {
+      assertThat(
+              Bootstrap.decide(
+                  empty("n1", "d1"), initial, found(Set.of("n4"), Set.of("n5"), false)))
+          .isInstanceOf(Join.class);
+    }
+  }
+
+  @Test
+  void waitsForALaterMemberThatIsDown() {
+    assertThat(Bootstrap.decide(empty("n1", "d1"), answers(), found(Set.of(), Set.of("n4"), true)))
+        .isInstanceOfSatisfying(Wait.class, wait -> assertThat(wait.why()).contains("n4"));
+  }
+
+  @Test
+  void waitsUntilDiscoveryIsComplete() {
+    assertThat(Bootstrap.decide(empty("n1", "d1"), answers(), found(Set.of(), Set.of(), false)))
+        .isInstanceOf(Wait.class);
+  }
+
+  @Test
+  void aSlowInitialMemberBootstrapsAfterLaterMembersHaveJoined() {
+    Map<String, String> disks = Map.of("n1", "d1", "n2", "d2");
+
+    assertThat(
+            Bootstrap.decide(
+                empty("n1", "d1"),
+                answers(answer("n2", "d2", SHARDS, true, disks)),
+                found(Set.of("n4"), Set.of(), false)))
+        .isEqualTo(begin(disks));
+  }
+
+  private static Bootstrap.Discovery found(
+      Set<String> withData, Set<String> unreachable, boolean isComplete) {
+    return new Bootstrap.Discovery(new TreeSet<>(withData), new TreeSet<>(unreachable), isComplete);
+  }
+
   private static Decision decide(SortedMap<String, @Nullable BootstrapResponse> answers) {
-    return Bootstrap.decide(empty("n1", "d1"), answers);
+    return Bootstrap.decide(empty("n1", "d1"), answers, found(Set.of(), Set.of(), true));
   }
 
   private static BootstrapResponse answer(

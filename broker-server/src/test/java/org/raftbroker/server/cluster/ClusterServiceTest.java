@@ -18,7 +18,7 @@ class ClusterServiceTest {
 
   private final CurrentMap current = new CurrentMap(ClusterMap.of(3, 2, List.of()));
   private final ClusterService service =
-      new ClusterService(BootstrapResponse::getDefaultInstance, current);
+      new ClusterService(BootstrapResponse::getDefaultInstance, current, contact -> {});
 
   @Test
   void whoKnowsAnOlderMapIsGivenTheNewOne() throws Exception {

@@ -191,7 +191,11 @@ public final class TestNode implements AutoCloseable {
                 Activity::getDefaultInstance,
                 () -> 0),
             peerService,
-            new ClusterService(BootstrapResponse::getDefaultInstance, map),
+            new ClusterService(
+                BootstrapResponse::getDefaultInstance,
+                map,
+                contact -> {},
+                ClockReading::getDefaultInstance),
             CREDENTIALS,
             new Access(false, policy, new Tokens(List.of(), clock), clock),
             requests);

@@ -66,6 +66,7 @@ class MetricsPageTest {
       metrics.watch(new ScriptedDelivery(1, new Lag(0, 0)));
       metrics.watch(StaticMembership.of(ALONE, List.of()));
       metrics.watch(Path.of("."), 1 << 20);
+      metrics.watchForeignNodes(() -> 0);
       metrics.watchClock(() -> 0);
       metrics.watchBackup(() -> 0);
       metrics.watchUpgrade(() -> 1, () -> 0);

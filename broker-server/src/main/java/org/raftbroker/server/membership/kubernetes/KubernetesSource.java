@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -53,6 +54,7 @@ public final class KubernetesSource implements MemberSource {
   private boolean warnedOfSelf;
 
   private volatile Map<String, String> ipByPod = Map.of();
+  private volatile @Nullable Set<String> expectedIds;
 
   /** Creates the source of the pod {@code self}, with a clock that never goes back. */
   public KubernetesSource(KubernetesConfig config, String self, LongSupplier nanoTime) {
@@ -93,9 +95,10 @@ public final class KubernetesSource implements MemberSource {
       ipByPod = pods;
       answered.countDown();
 
+      // After the pods: a pod that is wanted again since then may not be in the list yet.
+      Optional<Ordinals> wanted = wanted();
+      expectedIds = wanted.map(ordinals -> ordinals.pods(config.statefulSet())).orElse(Set.of());
       if (isSelfAmong(pods)) {
-        // After the pods: a pod that is wanted again since then may not be in the list yet.
-        Optional<Ordinals> wanted = wanted();
         List<String> ids = membership.members().stream().map(MemberView::id).toList();
         membership.reportScaledAway(
             departures.update(pods.keySet(), wanted, ids, nanoTime.getAsLong()));
@@ -112,6 +115,11 @@ public final class KubernetesSource implements MemberSource {
       departures.interrupted();
       throw e;
     }
+  }
+
+  @Override
+  public Optional<Set<String>> expectedIds() {
+    return Optional.ofNullable(expectedIds);
   }
 
   /** Returns whether this node's own pod is listed. If not, the selector may miss others, too. */

@@ -2,8 +2,11 @@ package org.raftbroker.server.membership.kubernetes;
 
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 
 /** The pods that a StatefulSet wants: {@code replicas} from the ordinal {@code start} on. */
@@ -27,6 +30,13 @@ record Ordinals(int start, int replicas) {
    */
   boolean isBeyond(int ordinal) {
     return replicas > 0 && ordinal >= (long) start + replicas;
+  }
+
+  /** Returns the names of the wanted pods. */
+  Set<String> pods(String statefulSet) {
+    return IntStream.range(start, start + replicas)
+        .mapToObj(ordinal -> statefulSet + "-" + ordinal)
+        .collect(Collectors.toUnmodifiableSet());
   }
 
   /** Returns the ordinal of the pod {@code statefulSet-ordinal}; empty for any other name. */

@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePackException;
 import org.raftbroker.server.membership.Member;
@@ -32,6 +34,7 @@ public final class SerfSource implements MemberSource {
   private final SerfConfig config;
   private volatile @Nullable Scheduler thread;
   private volatile boolean isClosed;
+  private volatile boolean hasListed;
   private volatile @Nullable SerfConnection connection;
 
   /** Creates the source. Agents that announce a member of another cluster are ignored. */
@@ -65,6 +68,7 @@ public final class SerfSource implements MemberSource {
         log.atInfo().addKeyValue("agent", config.rpc()).log("connected to the Serf agent");
       }
       view.onMembers(open.members());
+      hasListed = true;
     } catch (IOException | MessagePackException e) {
       disconnect();
       throw new IOException(
@@ -72,6 +76,11 @@ public final class SerfSource implements MemberSource {
               .formatted(config.rpc(), e.getMessage()),
           e);
     }
+  }
+
+  @Override
+  public Optional<Set<String>> expectedIds() {
+    return hasListed ? Optional.of(Set.of()) : Optional.empty();
   }
 
   private void disconnect() {

@@ -10,6 +10,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
@@ -94,6 +95,14 @@ class KubernetesSourceTest {
       membership.report(member(i), Presence.STOPPED);
     }
     poll();
+  }
+
+  @Test
+  void expectsAWantedPodThatIsNotRunning() {
+    api.deletePod("b-4");
+    poll();
+
+    assertThat(source.expectedIds()).contains(Set.of("b-0", "b-1", "b-2", "b-3", "b-4"));
   }
 
   @Test

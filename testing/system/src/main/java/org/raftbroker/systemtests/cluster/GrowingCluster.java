@@ -17,7 +17,7 @@ import org.raftbroker.localservers.PortBlock;
  * JVM ends.
  */
 public final class GrowingCluster implements AutoCloseable {
-  /** How many nodes start at the same time; also the number of founders. */
+  /** How many nodes start at the same time; also the default number of founders. */
   private static final int AT_A_TIME = 3;
 
   /** The number of nodes whose ports fit into one block. */
@@ -50,19 +50,24 @@ public final class GrowingCluster implements AutoCloseable {
    * @param logs for the nodes' logs, one file each
    */
   public static GrowingCluster found(ClusterSpec spec, Path directory, Path logs) {
-    if (spec.nodes() < AT_A_TIME) {
+    return found(spec, AT_A_TIME, directory, logs);
+  }
+
+  /** Starts the given number of founders, and waits until they are ready. */
+  public static GrowingCluster found(ClusterSpec spec, int founders, Path directory, Path logs) {
+    if (spec.nodes() < founders) {
       throw new IllegalArgumentException(
-          "a cluster that grows begins with " + AT_A_TIME + " nodes, not with " + spec.nodes());
+          "a cluster that grows begins with " + founders + " nodes, not with " + spec.nodes());
     }
     GrowingCluster cluster = new GrowingCluster(spec, directory, logs);
     Runtime.getRuntime().addShutdownHook(cluster.endWithThisJvm);
     try {
       Files.createDirectories(directory);
       Files.createDirectories(logs);
-      for (int n = 1; n <= AT_A_TIME; n++) {
+      for (int n = 1; n <= founders; n++) {
         cluster.founders.add(cluster.place(n));
       }
-      cluster.startUpTo(AT_A_TIME);
+      cluster.startUpTo(founders);
       return cluster;
     } catch (IOException e) {
       cluster.close();

@@ -1,0 +1,139 @@
+package org.raftbroker.server.cluster;
+
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.cluster.BootstrapResponse;
+import org.raftbroker.server.cluster.Bootstrap.Discovery;
+import org.raftbroker.server.membership.Membership;
+import org.raftbroker.server.peer.PeerConnections;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.tls.NodeCredentials;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets an initial member with an empty disk find an existing cluster whose members are not in its
+ * configuration. Nodes with data announce themselves continuously. The empty node listens for a
+ * while, and queries every node that its membership provider knows.
+ *
+ * <p>{@link #search} blocks, and is for one thread at a time.
+ */
+public final class ClusterDiscovery {
+  private static final Logger log = LoggerFactory.getLogger(ClusterDiscovery.class);
+  private static final Duration ANNOUNCE_PERIOD = Duration.ofMillis(500);
+
+  /**
+   * Searches before a bootstrap, at least 3 s. A count, so that a paused process does not use up
+   * the time without listening.
+   */
+  private static final int SEARCHES = 12;
+
+  /** At least 10 s for a single initial member, where one lost disk is enough for a mistake. */
+  private static final int SEARCHES_ALONE = 40;
+
+  private final List<String> initialMembers;
+  private final NodeCredentials own;
+  private final Membership membership;
+  private final PeerConnections peers;
+  private final AtomicInteger searchesLeft;
+
+  // Only touched by the task that announces.
+  private int turn;
+  private boolean hadForeignNodes;
+
+  public ClusterDiscovery(
+      List<String> initialMembers,
+      NodeCredentials own,
+      Membership membership,
+      PeerConnections peers) {
+    this.initialMembers = List.copyOf(initialMembers);
+    this.own = own;
+    this.membership = membership;
+    this.peers = peers;
+    this.searchesLeft = new AtomicInteger(initialMembers.size() == 1 ? SEARCHES_ALONE : SEARCHES);
+  }
+
+  public void start(Scheduler upkeep) {
+    upkeep.repeat("cluster-discovery", Duration.ZERO, ANNOUNCE_PERIOD, this::announce);
+  }
+
+  /** Skips the wait for announcements, on a development node that never has other members. */
+  public void skipListening() {
+    searchesLeft.set(0);
+  }
+
+  /** Calls all initial members, and the others in turn, whose configurations may differ. */
+  private void announce() {
+    if (own.clusterId().get().isEmpty()) {
+      return;
+    }
+    Set<String> receivers = new TreeSet<>(initialMembers);
+    List<String> known = peers.peers();
+    if (!known.isEmpty()) {
+      receivers.add(known.get(Math.floorMod(turn++, known.size())));
+    }
+    receivers.remove(own.id());
+    for (String receiver : receivers) {
+      var unused = peers.announce(receiver); // membership reports the members that are down
+    }
+    List<String> foreign = own.foreignNodes();
+    if (!foreign.isEmpty() && !hadForeignNodes) {
+      log.atError().addKeyValue("problem", foreign.get(0)).log("nodes have different cluster IDs");
+    }
+    hadForeignNodes = !foreign.isEmpty();
+  }
+
+  Discovery search() throws InterruptedException {
+    Optional<Set<String>> expected = membership.expectedIds();
+    Set<String> others = new TreeSet<>(expected.orElse(Set.of()));
+    others.removeAll(initialMembers);
+    SortedSet<String> withData = new TreeSet<>();
+    SortedSet<String> unreachable = new TreeSet<>();
+    for (Map.Entry<String, @Nullable BootstrapResponse> entry : ask(others).entrySet()) {
+      BootstrapResponse response = entry.getValue();
+      if (response == null) {
+        unreachable.add(entry.getKey());
+      } else if (response.getBootstrapped() && !response.getJoining()) {
+        withData.add(entry.getKey());
+      }
+    }
+    withData.addAll(own.sightings().recent().keySet());
+    // An initial member may have just bootstrapped with this very disk; only its response tells.
+    withData.removeAll(initialMembers);
+    boolean hasListened = searchesLeft.getAndUpdate(left -> Math.max(0, left - 1)) == 0;
+    return new Discovery(withData, unreachable, hasListened && expected.isPresent());
+  }
+
+  /** Queries other nodes in parallel. A node that does not respond is mapped to null. */
+  SortedMap<String, @Nullable BootstrapResponse> ask(Collection<String> ids)
+      throws InterruptedException {
+    Map<String, CompletableFuture<BootstrapResponse>> calls = new TreeMap<>();
+    for (String id : ids) {
+      if (!id.equals(own.id())) {
+        calls.put(id, peers.bootstrap(id));
+      }
+    }
+    SortedMap<String, @Nullable BootstrapResponse> responses = new TreeMap<>();
+    for (Map.Entry<String, CompletableFuture<BootstrapResponse>> call : calls.entrySet()) {
+      try {
+        responses.put(call.getKey(), call.getValue().get());
+      } catch (ExecutionException e) {
+        log.atDebug().setCause(e).addKeyValue("member", call.getKey()).log("no response");
+        responses.put(call.getKey(), null);
+      }
+    }
+    return responses;
+  }
+}
