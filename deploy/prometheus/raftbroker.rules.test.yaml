@@ -349,7 +349,7 @@ tests:
           - exp_labels: {severity: ticket, job: raftbroker, instance: "n1:1"}
             exp_annotations:
               summary: "The clock of n1:1 is wrong"
-              description: "It differs by -1h 0m 0s from most nodes' clocks. Until it is right, the node uses their time."
+              description: "It differs by -1h 0m 0s from the cluster time, which the node uses instead."
               runbook: "docs/operations.md#a-clock-is-wrong"
       - {alertname: RaftBrokerClockWrong, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerTaskFailing: fires while the condition lasts"
@@ -382,6 +382,23 @@ tests:
               description: "Two clusters share one name, and may assign the same message IDs."
               runbook: "docs/operations.md#cluster-ids-differ"
       - {alertname: RaftBrokerClusterIdsDiffer, eval_time: 20m, exp_alerts: []}
+  - name: "RaftBrokerClocksJumped: fires while the condition lasts"
+    interval: 1m
+    input_series:
+      - {series: 'broker_clock_skew_seconds{job="raftbroker", instance="n1:1"}', values: '0x5 3600x10 0x10'}
+      - {series: 'broker_clock_skew_seconds{job="raftbroker", instance="n2:1"}', values: '0x27'}
+      - {series: 'broker_clock_skew_seconds{job="raftbroker", instance="n3:1"}', values: '3600x27'}
+    alert_rule_test:
+      - {alertname: RaftBrokerClocksJumped, eval_time: 6m, exp_alerts: []}
+      - alertname: RaftBrokerClocksJumped
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: page, job: raftbroker}
+            exp_annotations:
+              summary: "Most clocks of raftbroker have jumped forward"
+              description: "Unless they are corrected within 15 minutes of the jump, the cluster adopts their time, and messages expire accordingly."
+              runbook: "docs/operations.md#a-clock-is-wrong"
+      - {alertname: RaftBrokerClocksJumped, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerCertificateExpiring: until it is renewed"
     interval: 1m
     input_series:

@@ -158,7 +158,7 @@ groups:
           severity: ticket
         annotations:
           summary: The clock of {{ $labels.instance }} is wrong
-          description: It differs by {{ $value | humanizeDuration }} from most nodes' clocks. Until it is right, the node uses their time.
+          description: It differs by {{ $value | humanizeDuration }} from the cluster time, which the node uses instead.
           runbook: docs/operations.md#a-clock-is-wrong
       - alert: RaftBrokerTaskFailing
         expr: broker_task_problem == 1
@@ -178,6 +178,15 @@ groups:
           summary: Nodes with another cluster ID are contacting {{ $labels.instance }}
           description: Two clusters share one name, and may assign the same message IDs.
           runbook: docs/operations.md#cluster-ids-differ
+      - alert: RaftBrokerClocksJumped
+        expr: quantile by (job) (0.5, broker_clock_skew_seconds) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: Most clocks of {{ $labels.job }} have jumped forward
+          description: Unless they are corrected within 15 minutes of the jump, the cluster adopts their time, and messages expire accordingly.
+          runbook: docs/operations.md#a-clock-is-wrong
       - alert: RaftBrokerCertificateExpiring
         expr: broker_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         for: 5m

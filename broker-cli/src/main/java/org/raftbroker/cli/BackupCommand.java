@@ -39,8 +39,7 @@ final class BackupCommand {
   private static final long MIN_BYTES_PER_SECOND = 1 << 20;
 
   private static final String KEEP =
-      "Delete the backups that restore no moment of this last period, such as 7d. The newest"
-          + " always stays.";
+      "Delete the backups that restore no moment of this period before the latest backup, such as 7d.";
 
   @ParentCommand Brokerctl parent;
 
@@ -104,7 +103,7 @@ final class BackupCommand {
         follow(repository, plan, first);
       } else {
         report(first.log());
-        prune(repository, plan, first);
+        prune(repository, plan);
       }
     }
   }
@@ -130,10 +129,9 @@ final class BackupCommand {
     return result;
   }
 
-  private void prune(Repository repository, Plan plan, BackupRun.Result newest) throws IOException {
+  private void prune(Repository repository, Plan plan) throws IOException {
     if (plan.keep != null) {
-      // By the cluster's clock, because this machine's may be wrong.
-      printDeleted(repository.prune(newest.time().minus(plan.keep)));
+      printDeleted(repository.prune(plan.keep, Instant.now()));
     }
   }
 
@@ -152,7 +150,7 @@ final class BackupCommand {
     Thread reporter = new Thread(() -> keepReporting(current), "report");
     reporter.setDaemon(true);
     reporter.start();
-    attempt(() -> prune(repository, plan, first));
+    attempt(() -> prune(repository, plan));
     while (true) {
       LogCopy log = Objects.requireNonNull(current.get());
       long dueNanos = System.nanoTime() + every.toNanos();
@@ -165,7 +163,7 @@ final class BackupCommand {
               BackupRun.Result next = backUp(repository, plan);
               log.closeAfter(next.time());
               current.set(next.log());
-              prune(repository, plan, next);
+              prune(repository, plan);
             });
       }
     }
@@ -263,7 +261,7 @@ final class BackupCommand {
           Duration keep)
       throws IOException {
     try (Repository repository = target.open()) {
-      printDeleted(repository.prune(Instant.now().minus(keep)));
+      printDeleted(repository.prune(keep, Instant.now()));
     }
   }
 

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.Queue;
@@ -122,7 +123,7 @@ final class BackupRun {
       repository.abandon(failed);
       if (keep != null) {
         repository
-            .prune(failed.minus(keep))
+            .prune(Collections.min(List.of(failed, Instant.now())).minus(keep))
             .forEach(time -> warn("deleted the old backup " + time));
       }
     } catch (IOException e) {

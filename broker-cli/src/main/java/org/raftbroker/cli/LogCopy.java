@@ -31,6 +31,9 @@ final class LogCopy implements AutoCloseable {
 
   private static final int SEGMENT_BYTES = 8 << 20;
 
+  /** Periods to wait for a clock that is behind; more than the skew that nodes tolerate. */
+  private static final int MAX_WAITS = 45;
+
   private final Repository repository;
   private final Instant backup;
   private final List<Checkpoint> checkpoints;
@@ -78,7 +81,12 @@ final class LogCopy implements AutoCloseable {
   /** Copies until all shards have reached the time of the last checkpoint. */
   void reachBackup() throws IOException, InterruptedException {
     copy();
-    while (storedUntil.isBefore(backup)) {
+    for (int left = MAX_WAITS; storedUntil.isBefore(backup); left--) {
+      if (storedUntil.plus(PERIOD.multipliedBy(left)).isBefore(backup)) {
+        throw new BackupException(
+            "the checkpoint has the time %s, but a node's clock shows %s; correct the clocks (see \"brokerctl cluster\")"
+                .formatted(backup, storedUntil));
+      }
       Thread.sleep(PERIOD.toMillis()); // a node's clock is behind
       copy();
     }

@@ -120,7 +120,7 @@ public final class BrokerNode {
   private final Scheduler scheduler = SystemScheduler.create("timer", 1);
 
   /** Has a thread for each regular check, because they may wait for disks and other nodes. */
-  private final Scheduler upkeep = scheduler.fork("upkeep", 10);
+  private final Scheduler upkeep = scheduler.fork("upkeep", 11);
 
   private final CatchUp catchUp;
   private final WarmUp warmUp;
@@ -176,9 +176,10 @@ public final class BrokerNode {
         new ClusterClock(
             InstantSource.system(),
             System::nanoTime,
-            peers::peers,
+            () -> currentMembers(map),
             peers::readClock,
-            this::newestEntryMillis);
+            this::newestEntryMillis,
+            data.clusterTimeFile());
     ReplicaDirectory directory = new PlacedReplicas(map);
     ratis =
         new RatisNode(
@@ -219,7 +220,7 @@ public final class BrokerNode {
         new ControlPlane(
             config, version, map, ratis, own, peers, membership, sharedStorage, clock, applied);
     security =
-        new Security(config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock);
+        new Security(config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock::wallTime);
     ratis.shards().watch(shard -> shard.useTenants(() -> security.policy.get().tenants()));
     dispatchers.useDeadLetterQuota(security.quotas::storeDeadLetter);
     PeerBroadcast broadcast = new PeerBroadcast(delivery, patterns, peers, clock);
@@ -310,6 +311,13 @@ public final class BrokerNode {
 
   private void watch(String port, ConnectionLimit connections) {
     metrics.watchConnections(port, connections::connections, connections::refused);
+  }
+
+  /** Returns the other members, without initial members that have been removed. */
+  private List<String> currentMembers(CurrentMap map) {
+    return peers.peers().stream()
+        .filter(id -> !map.isKnown() || map.map().member(id) != null)
+        .toList();
   }
 
   /** Returns the time of the newest log entry in this node's replicas; 0 if there is none. */
@@ -417,6 +425,7 @@ public final class BrokerNode {
    */
   Readiness hurry(Duration patience) throws InterruptedException {
     controlPlane.discovery().skipListening();
+    clock.skipConfirmation();
     CountDownLatch ready = new CountDownLatch(1);
     // Not among the node's tasks, because it ends; the regular tasks report lasting failures.
     BackgroundTask startup = new BackgroundTasks(System::nanoTime).register("startup");
@@ -464,7 +473,8 @@ public final class BrokerNode {
       reasons.add(unprotected);
     }
     String wrongClock = clock.problem();
-    if (wrongClock != null) {
+    boolean isClockReady = clock.isReady();
+    if (wrongClock != null && !isClockReady) {
       reasons.add(wrongClock);
     }
     for (ReplicatedShard shard : ratis.shards().all()) {
@@ -481,6 +491,9 @@ public final class BrokerNode {
       reasons.add(WarmUp.REASON);
     }
     boolean ready = reasons.isEmpty();
+    if (wrongClock != null && isClockReady) {
+      reasons.add(wrongClock);
+    }
     // Full disks leave a node ready, so that workers, readers and purges still reach it.
     for (ReplicatedShard shard : ratis.shards().all()) {
       BrokerException full = shard.diskFull();

@@ -1,7 +1,6 @@
 package org.raftbroker.server;
 
 import java.io.IOException;
-import java.time.InstantSource;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.concurrent.ExecutionException;
@@ -16,6 +15,7 @@ import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMember;
 import org.raftbroker.raft.placement.Placement;
 import org.raftbroker.raft.ratis.RatisNode;
+import org.raftbroker.server.cluster.ClusterClock;
 import org.raftbroker.server.cluster.ClusterDiscovery;
 import org.raftbroker.server.cluster.ClusterJoin;
 import org.raftbroker.server.cluster.ClusterService;
@@ -73,7 +73,7 @@ final class ControlPlane {
       PeerConnections peers,
       Membership membership,
       @Nullable SharedStorage sharedStorage,
-      InstantSource clock,
+      ClusterClock clock,
       ApplyListener listener) {
     this.config = config;
     this.ratis = ratis;
@@ -115,7 +115,9 @@ final class ControlPlane {
             () -> bootstrapAnswer(self),
             discovery,
             editor);
-    service = new ClusterService(() -> bootstrapAnswer(self), map, membership::reportContact);
+    service =
+        new ClusterService(
+            () -> bootstrapAnswer(self), map, membership::reportContact, clock::reading);
   }
 
   /** Returns the map that a new cluster starts with. */

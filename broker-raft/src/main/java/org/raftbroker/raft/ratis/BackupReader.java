@@ -45,6 +45,13 @@ final class BackupReader implements BackupSource, AutoCloseable {
 
   private static final Duration UNREAD_LIMIT = Duration.ofMinutes(10);
   private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);
+
+  /**
+   * A log that is further ahead was stamped by a wrong clock. A backup with that time would wait
+   * for it, and then prune all other backups.
+   */
+  private static final Duration MAX_SKEW = Duration.ofSeconds(20);
+
   private static final int MAX_CHECKPOINTS_OF_SHARD = 4;
   private static final int READ_BYTES = 1 << 20;
   private static final int PAGE_BYTES = 2 << 20;
@@ -144,7 +151,9 @@ final class BackupReader implements BackupSource, AutoCloseable {
       remove(id);
       throw e;
     }
-    long timeMillis = Math.max(store.reader().lastTimeMillis(), clockMillis.getAsLong());
+    long nowMillis = clockMillis.getAsLong();
+    long aheadMillis = Math.max(0, store.reader().lastTimeMillis() - nowMillis);
+    long timeMillis = aheadMillis <= MAX_SKEW.toMillis() ? nowMillis + aheadMillis : nowMillis;
     List<File> files = files(directory, replica.number);
     leases.put(id, new Lease(replica, files, System.nanoTime()));
     return new Checkpoint(

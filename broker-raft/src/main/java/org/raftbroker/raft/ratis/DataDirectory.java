@@ -21,6 +21,7 @@ import org.raftbroker.raft.health.DiskConfig;
  * <pre>
  * node.properties   the owner of the data, and the name of this disk
  * bootstrap         how this disk became part of the cluster; the cluster's id and feature level
+ * cluster-time      the last known cluster time
  * lock              held by the running process
  * raft/UUID/        a shard's log, votes and snapshots (Ratis)
  * store/N/1          shard N's store (RocksDB); 2, 3, … after as many snapshots were installed
@@ -146,6 +147,10 @@ public final class DataDirectory implements AutoCloseable {
   /** Returns the id of the cluster that the data belongs to; empty while it is unknown. */
   public String clusterId() {
     return bootstrap.clusterId();
+  }
+
+  public Path clusterTimeFile() {
+    return root.resolve("cluster-time");
   }
 
   BootstrapRecord bootstrap() {

@@ -91,7 +91,7 @@ public record Survivor(Path root, String cluster, int firstShards) {
     }
     Instant requested = Files.getLastModifiedTime(requestFile()).toInstant();
     try {
-      if (requested.plus(REQUEST_LIFE).isBefore(Instant.now())) {
+      if (Duration.between(requested, Instant.now()).abs().compareTo(REQUEST_LIFE) > 0) {
         log.atWarn().addKeyValue("requested", requested).log("--force-new-cluster has expired");
       } else if (data.clusterId().equals(Durable.read(requestFile()).getProperty(CLUSTER_ID))) {
         List<String> ends = describe();

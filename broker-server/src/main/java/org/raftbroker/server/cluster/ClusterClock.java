@@ -1,5 +1,7 @@
 package org.raftbroker.server.cluster;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -14,9 +16,11 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * The time that stamps log entries and decides which messages have expired. It is the time of this
@@ -24,8 +28,9 @@ import org.slf4j.LoggerFactory;
  * is theirs. Otherwise, if a node whose clock is years ahead became leader, messages would expire
  * on all nodes, for good.
  *
- * <p>If the clock jumps, the time continues from its previous value until other nodes have been
- * asked. Any thread may read the time; a separate thread compares the clocks.
+ * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that
+ * restarts or was suspended takes the cluster time from the other nodes. Any thread may read the
+ * time; a separate thread compares the clocks.
  */
 public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
@@ -42,46 +47,77 @@ public final class ClusterClock implements InstantSource {
   /** After this time without another node's answer, a node trusts its own clock. */
   private static final Duration ALONE = Duration.ofSeconds(5);
 
+  private static final Duration SAVE_PERIOD = Duration.ofSeconds(10);
+
   private final InstantSource own;
   private final LongSupplier nanoClock;
   private final Supplier<List<String>> peers;
-  private final Function<String, CompletableFuture<Long>> ask;
+  private final Function<String, CompletableFuture<ClockReading>> ask;
   private final LongSupplier logMillis;
   private final long startNanos;
 
+  private final Path file;
+  private volatile @Nullable SavedTime beforeRestart;
   private volatile Known known;
   private volatile boolean compared;
+  private volatile long logAheadMillis;
 
-  // Only touched on the thread.
+  // Until it is set, each comparison decides the time anew, and other nodes do not rely on it.
+  private volatile boolean isEstablished;
+
+  // Only touched by the comparison.
   private boolean allAgreed;
+  private boolean hadProblem;
 
-  /** The right time at one moment, and its lead over this node's clock; 0 if that was right. */
-  private record Known(long nanos, long millis, long correction) {}
+  // Only touched by save.
+  private @Nullable ClusterTime saved;
+
+  /** The last comparison; {@code correction} is how far most clocks were ahead of this node's. */
+  private record Known(ClusterTime time, long correction) {}
+
+  private record Response(ClockReading reading, long nanos) {
+    long ageMillis(long nowNanos) {
+      return TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
+    }
+  }
 
   /**
    * Creates the clock.
    *
    * @param nanoClock a clock that never jumps
-   * @param ask reads a member's clock, in milliseconds since 1970
+   * @param ask reads a member's clock
    * @param logMillis time of this node's newest log entry; 0 if it has none
+   * @param file keeps the cluster time across restarts
    */
   public ClusterClock(
       InstantSource own,
       LongSupplier nanoClock,
       Supplier<List<String>> peers,
-      Function<String, CompletableFuture<Long>> ask,
-      LongSupplier logMillis) {
+      Function<String, CompletableFuture<ClockReading>> ask,
+      LongSupplier logMillis,
+      Path file)
+      throws IOException {
+    this.file = file;
     this.own = own;
     this.nanoClock = nanoClock;
     this.peers = peers;
     this.ask = ask;
     this.logMillis = logMillis;
     this.startNanos = nanoClock.getAsLong();
-    this.known = new Known(startNanos, own.millis(), 0);
+    SavedTime last = SavedTime.read(file);
+    ClusterTime now = ClusterTime.of(startNanos, own.millis());
+    this.beforeRestart = last;
+    this.known = new Known(last == null ? now : now.restartFrom(last), 0);
   }
 
   public void start(Scheduler upkeep) {
-    upkeep.every(Duration.ZERO, PERIOD, this::compareIfDue);
+    upkeep.repeat("clock-comparison", Duration.ZERO, PERIOD, this::compareIfDue);
+    upkeep.repeat("clock-saving", PERIOD, PERIOD, this::save);
+  }
+
+  /** Trusts the clock after any downtime, so that a development node starts without delay. */
+  public void skipConfirmation() {
+    beforeRestart = null;
   }
 
   @Override
@@ -92,91 +128,217 @@ public final class ClusterClock implements InstantSource {
   @Override
   public long millis() {
     Known last = known;
-    long expected = last.millis + TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - last.nanos);
+    long expected = last.time.millisAt(nanoClock.getAsLong());
     long now = own.millis();
-    return last.correction == 0 && Math.abs(now - expected) <= ClockVote.MAX_SKEW_MILLIS
+    return last.correction == 0 && last.time.offsetMillis() == 0 && ClockVote.agree(now, expected)
         ? now
         : expected;
   }
 
+  /**
+   * Returns the wall clock time of most nodes, even after a jump. It is for credentials: their
+   * issuers do not know the cluster time, and rejecting one is not irreversible.
+   */
+  public Instant wallTime() {
+    ClusterTime last = known.time;
+    return Instant.ofEpochMilli(
+        last.offsetMillis() == 0 ? millis() : last.wallMillisAt(nanoClock.getAsLong()));
+  }
+
   /** Returns a new entry's time. Throws shortly after a start, until the clocks are compared. */
   public long stampMillis() {
+    if (!isEstablished) {
+      establish();
+    }
+    return millis();
+  }
+
+  private synchronized void establish() {
     if (!compared
         && nanoClock.getAsLong() - startNanos < ALONE.toNanos()
         && !peers.get().isEmpty()) {
       throw new IllegalStateException("this node's clock is not compared with another one yet");
     }
-    return millis();
+    if (!known.time.isConfirmed()) {
+      throw new IllegalStateException("this node is confirming its clock after a long downtime");
+    }
+    isEstablished = true;
   }
 
-  /** Returns by how much this node's clock is ahead of the right time; 0 if it is right. */
+  /** Returns the response to another node's comparison. */
+  public ClockReading reading() {
+    return ClockReading.newBuilder()
+        .setMillis(own.millis())
+        .setClusterMillis(isEstablished ? millis() : 0)
+        .build();
+  }
+
+  /** Returns how far this node's clock is ahead of the cluster time; 0 if they agree. */
   public long skewMillis() {
-    return -known.correction;
+    Known last = known;
+    long skew = last.time.offsetMillis() - last.correction;
+    return ClockVote.agree(skew, 0) ? 0 : skew;
   }
 
-  /** Returns what is wrong with this node's clock, as text for people; null if it is right. */
+  /** Returns whether clients may use this node. A jump of all clocks leaves all nodes ready. */
+  public boolean isReady() {
+    Known last = known;
+    return last.time.isConfirmed() && (last.correction == 0 || skewMillis() == 0);
+  }
+
+  /** Returns a description of what is wrong with the clocks; null if nothing is. */
   public @Nullable String problem() {
-    long skew = skewMillis();
-    return skew == 0
-        ? null
-        : String.format(
-            "this node's clock is %s s %s those of other nodes, whose time is used instead;"
-                + " correct it",
-            Duration.ofMillis(Math.abs(skew)).toSeconds(), skew > 0 ? "ahead of" : "behind");
+    Known last = known;
+    long offset = last.time.offsetMillis();
+    if (!last.time.isConfirmed()) {
+      return "the clock is %s the time at which this node last ran; waiting %s s in case the clock is wrong"
+          .formatted(relative(offset), ClusterTime.CONFIRMATION.toSeconds());
+    }
+    if (offset != 0) {
+      return "the clocks have jumped, and are %s the cluster time; correct them, or the cluster time %s once they have been stable for %s minutes"
+          .formatted(
+              relative(offset),
+              offset > 0 ? "steps forward, which expires messages," : "slows down",
+              ClusterTime.HOLD.toMinutes());
+    }
+    if (last.correction != 0) {
+      return "this node's clock is %s those of other nodes, whose time is used instead; correct it"
+          .formatted(relative(-last.correction));
+    }
+    return logAheadMillis > 2 * ClockVote.MAX_SKEW_MILLIS
+        ? "the log of a shard is %s the clocks, so its delays and expirations are late; check the clocks"
+            .formatted(relative(logAheadMillis))
+        : null;
   }
 
-  private void compareIfDue() {
-    try {
-      if (isDue()) {
-        compare();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+  private static String relative(long aheadMillis) {
+    return Duration.ofMillis(aheadMillis).abs().toSeconds()
+        + (aheadMillis > 0 ? " s ahead of" : " s behind");
+  }
+
+  void compareIfDue() throws InterruptedException {
+    if (isDue()) {
+      compare();
     }
   }
 
   /** Returns whether the clocks should be compared now. */
   boolean isDue() {
     return !allAgreed
-        || nanoClock.getAsLong() - known.nanos >= REST.toNanos()
+        || hadProblem
+        || nanoClock.getAsLong() - known.time.nanos() >= REST.toNanos()
         || !ClockVote.agree(millis(), own.millis());
   }
 
-  /** Reads the clocks of some other nodes and adopts the time that most clocks agree on. */
+  /** Reads the clocks of some other nodes, and decides the cluster time. */
   void compare() throws InterruptedException {
     List<String> others = new ArrayList<>(peers.get());
     Collections.shuffle(others);
-    List<CompletableFuture<Long>> ahead = new ArrayList<>();
-    for (String peer : others.subList(0, Math.min(others.size(), MAX_ASKED))) {
-      ahead.add(ask.apply(peer).thenApply(millis -> millis - own.millis()));
+    List<String> asked = others.subList(0, Math.min(others.size(), MAX_ASKED));
+    List<Response> responses = read(asked);
+    decide(responses, asked.size(), logMillis.getAsLong());
+    String problem = problem();
+    if (problem != null && !hadProblem) {
+      log.atLevel(known.time.isConfirmed() ? Level.ERROR : Level.INFO)
+          .addKeyValue("problem", problem)
+          .log("clock and cluster time disagree");
+    } else if (problem == null && hadProblem) {
+      log.atInfo().log("clock and cluster time agree again");
     }
-    List<Long> answers = new ArrayList<>();
-    for (CompletableFuture<Long> answer : ahead) {
+    hadProblem = problem != null;
+  }
+
+  private List<Response> read(List<String> members) throws InterruptedException {
+    long askedNanos = nanoClock.getAsLong();
+    List<CompletableFuture<Response>> calls =
+        members.stream()
+            .map(
+                id ->
+                    ask.apply(id)
+                        .thenApply(reading -> new Response(reading, nanoClock.getAsLong())))
+            .toList();
+    List<Response> responses = new ArrayList<>();
+    for (CompletableFuture<Response> call : calls) {
       try {
-        answers.add(answer.get(ANSWER_MILLIS, TimeUnit.MILLISECONDS));
+        responses.add(call.get(ANSWER_MILLIS, TimeUnit.MILLISECONDS));
       } catch (ExecutionException | TimeoutException e) {
         log.atTrace().setCause(e).log("a member did not report its time");
       }
     }
-    allAgreed =
-        !answers.isEmpty()
-            && answers.size() == ahead.size()
-            && answers.stream().allMatch(millis -> ClockVote.agree(millis, 0));
-    if (answers.isEmpty() && !others.isEmpty()) {
-      return; // without answers, the last result stays valid
-    }
+    // A reading is stale if this process was paused while it was in transit.
+    responses.removeIf(
+        late -> TimeUnit.NANOSECONDS.toMillis(late.nanos - askedNanos) > ANSWER_MILLIS);
+    return responses;
+  }
+
+  private synchronized void decide(List<Response> responses, int asked, long newestEntryMillis) {
+    long nanos = nanoClock.getAsLong();
     long now = own.millis();
-    long correction = ClockVote.correction(answers, logMillis.getAsLong() - now);
-    boolean wasRight = known.correction == 0;
-    known = new Known(nanoClock.getAsLong(), now + correction, correction);
-    compared = true;
-    if (wasRight != (correction == 0)) {
-      String problem = problem();
-      if (problem == null) {
-        log.atInfo().log("this node's clock is right again");
-      } else {
-        log.atError().addKeyValue("problem", problem).log("this node's clock is wrong");
+    List<Long> ahead =
+        responses.stream()
+            .map(one -> one.reading.getMillis() + one.ageMillis(nanos) - now)
+            .toList();
+    allAgreed =
+        !ahead.isEmpty()
+            && ahead.size() == asked
+            && ahead.stream().allMatch(millis -> ClockVote.agree(millis, 0));
+    boolean isIsolated = responses.isEmpty() && asked > 0;
+    if (isIsolated && isEstablished) {
+      return; // without responses, the last result stays valid
+    }
+    SavedTime last = beforeRestart;
+    long pastMillis = Math.max(newestEntryMillis, last == null ? 0 : last.millis());
+    long correction = ClockVote.correction(ahead, pastMillis - now);
+    ClusterTime time = next(known.time.advance(nanos, now + correction), responses, pastMillis);
+    known = new Known(time, correction);
+    logAheadMillis = newestEntryMillis - time.millis();
+    if (!isIsolated) {
+      compared = true;
+      // A new cluster has nothing to protect yet, and may have heard only from a wrong clock.
+      boolean hasHistory =
+          pastMillis > 0 || responses.stream().anyMatch(one -> one.reading.getClusterMillis() != 0);
+      if (time.isConfirmed() && hasHistory) {
+        isEstablished = true;
       }
+    }
+  }
+
+  /** Continues from the cluster time of most nodes; if no node knows it, from the saved time. */
+  private ClusterTime next(ClusterTime time, List<Response> responses, long pastMillis) {
+    List<Long> times = new ArrayList<>(isEstablished ? List.of(time.millis()) : List.of());
+    for (Response response : responses) {
+      if (response.reading.getClusterMillis() != 0) {
+        times.add(response.reading.getClusterMillis() + response.ageMillis(time.nanos()));
+      }
+    }
+    if (!times.isEmpty()) {
+      long first = times.get(0);
+      List<Long> ahead = times.stream().skip(1).map(other -> other - first).toList();
+      return time.continueFrom(first + ClockVote.correction(ahead, pastMillis - first));
+    }
+    // For a node of version 1.1, the cluster time is the wall clock time.
+    boolean hasOldPeer = responses.stream().anyMatch(one -> !one.reading.hasClusterMillis());
+    SavedTime last = beforeRestart;
+    return last == null || hasOldPeer
+        ? time.continueFrom(time.wallMillis())
+        : time.restartFrom(last);
+  }
+
+  /**
+   * Saves the time regularly, and after a jump. Separate from comparisons, because a disk may hang.
+   */
+  void save() throws IOException {
+    if (!isEstablished) {
+      return;
+    }
+    long nanos = nanoClock.getAsLong();
+    ClusterTime last = known.time;
+    ClusterTime time = last.advance(nanos, last.wallMillisAt(nanos));
+    if (saved == null
+        || nanos - saved.nanos() >= SAVE_PERIOD.toNanos()
+        || !ClockVote.agree(time.offsetMillis(), saved.offsetMillis())) {
+      new SavedTime(time.millis(), time.offsetMillis()).write(file);
+      saved = time;
     }
   }
 }

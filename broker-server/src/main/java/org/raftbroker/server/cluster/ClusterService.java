@@ -20,11 +20,16 @@ import org.raftbroker.server.membership.Member;
 public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   private final Supplier<BootstrapResponse> self;
   private final CurrentMap current;
+  private final Supplier<ClockReading> clock;
   private final Consumer<Member> contacts;
 
   /** Creates the service; {@code self} is what this node knows of itself and its disk. */
   public ClusterService(
-      Supplier<BootstrapResponse> self, CurrentMap current, Consumer<Member> contacts) {
+      Supplier<BootstrapResponse> self,
+      CurrentMap current,
+      Consumer<Member> contacts,
+      Supplier<ClockReading> clock) {
+    this.clock = clock;
     this.contacts = contacts;
     this.self = self;
     this.current = current;
@@ -54,7 +59,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
 
   @Override
   public void readClock(ReadClockRequest request, StreamObserver<ClockReading> response) {
-    response.onNext(ClockReading.newBuilder().setMillis(System.currentTimeMillis()).build());
+    response.onNext(clock.get());
     response.onCompleted();
   }
 

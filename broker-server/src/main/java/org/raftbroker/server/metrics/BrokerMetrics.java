@@ -210,7 +210,7 @@ public final class BrokerMetrics
   public void watchClock(LongSupplier skewMillis) {
     gauge(
         "broker.clock.skew.seconds",
-        "How far this node's clock is ahead of the other nodes'; 0 while it is right",
+        "How far this node's clock is ahead of the cluster time; 0 while it is right",
         () -> skewMillis.getAsLong() / 1e3);
   }
 

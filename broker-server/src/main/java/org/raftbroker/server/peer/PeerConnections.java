@@ -189,14 +189,13 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         CallOptions.DEFAULT.withWaitForReady().withDeadlineAfter(AWAIT_MAP_TIMEOUT));
   }
 
-  /** Reads a member's clock, in milliseconds since 1970. */
-  public CompletableFuture<Long> readClock(String memberId) {
+  /** Reads a member's clock. */
+  public CompletableFuture<ClockReading> readClock(String memberId) {
     return ask(
-            memberId,
-            ClusterGrpc.getReadClockMethod(),
-            ReadClockRequest.getDefaultInstance(),
-            ANSWER_TIMEOUT)
-        .thenApply(ClockReading::getMillis);
+        memberId,
+        ClusterGrpc.getReadClockMethod(),
+        ReadClockRequest.getDefaultInstance(),
+        ANSWER_TIMEOUT);
   }
 
   private <Q, A> CompletableFuture<A> ask(

@@ -3,12 +3,16 @@ package org.raftbroker.server.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.proto.cluster.ClockReading;
 
 class ClusterClockTest {
   private static final long START = 1_800_000_000_000L;
@@ -17,18 +21,24 @@ class ClusterClockTest {
   private long ownMillis = START;
   private long nanos = 7;
   private final List<Long> others = new ArrayList<>(List.of(START, START));
-  private final ClusterClock clock =
-      new ClusterClock(
-          () -> Instant.ofEpochMilli(ownMillis),
-          () -> nanos,
-          () -> List.of("n2", "n3"),
-          peer -> answer(others.get(peer.equals("n2") ? 0 : 1)),
-          () -> START);
+  private final ClusterClock clock;
 
-  private static CompletableFuture<Long> answer(long millis) {
+  ClusterClockTest(@TempDir Path directory) throws IOException {
+    clock =
+        new ClusterClock(
+            () -> Instant.ofEpochMilli(ownMillis),
+            () -> nanos,
+            () -> List.of("n2", "n3"),
+            peer -> answer(others.get(peer.equals("n2") ? 0 : 1)),
+            () -> START,
+            directory.resolve("time"));
+  }
+
+  private static CompletableFuture<ClockReading> answer(long millis) {
     return millis < 0
         ? CompletableFuture.failedFuture(new IllegalStateException("down"))
-        : CompletableFuture.completedFuture(millis);
+        : CompletableFuture.completedFuture(
+            ClockReading.newBuilder().setMillis(millis).setClusterMillis(millis).build());
   }
 
   @Test

@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
 import org.raftbroker.proto.cluster.BootstrapResponse;
+import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
@@ -18,7 +19,11 @@ class ClusterServiceTest {
 
   private final CurrentMap current = new CurrentMap(ClusterMap.of(3, 2, List.of()));
   private final ClusterService service =
-      new ClusterService(BootstrapResponse::getDefaultInstance, current, contact -> {});
+      new ClusterService(
+          BootstrapResponse::getDefaultInstance,
+          current,
+          contact -> {},
+          ClockReading::getDefaultInstance);
 
   @Test
   void whoKnowsAnOlderMapIsGivenTheNewOne() throws Exception {

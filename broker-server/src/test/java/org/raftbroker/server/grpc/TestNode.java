@@ -29,6 +29,7 @@ import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.cluster.BootstrapResponse;
+import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;

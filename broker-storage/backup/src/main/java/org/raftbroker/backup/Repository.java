@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -208,6 +209,15 @@ public final class Repository implements AutoCloseable {
 
   public LogSegment get(Instant backup, Segment segment) throws IOException {
     return LogSegment.parseFrom(get(nameOf(backup, segment)));
+  }
+
+  /**
+   * Prunes the backups that are older than {@code keep}, both by the caller's clock and relative to
+   * the latest restorable time. One wrong clock therefore deletes nothing.
+   */
+  public List<Instant> prune(Duration keep, Instant now) throws IOException {
+    Instant latest = point(null).until();
+    return prune((latest.isBefore(now) ? latest : now).minus(keep));
   }
 
   /**

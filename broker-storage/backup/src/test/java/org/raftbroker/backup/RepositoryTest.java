@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
@@ -90,6 +91,18 @@ final class RepositoryTest {
     assertThat(names("logs")).hasSize(3);
     assertThat(names("unfinished")).hasSize(1);
     assertThat(new Verifier(repository).damage(at(20))).isEmpty();
+  }
+
+  @Test
+  void oneWrongClockPrunesNothing() throws IOException {
+    finished(10, 10, "a");
+    finished(20, 20, "b");
+    assertThat(repository.prune(Duration.ofDays(7), at(3_000_000))).isEmpty();
+
+    finished(3_000_000, 3_000_000, "c");
+
+    assertThat(repository.prune(Duration.ofDays(7), at(30))).isEmpty();
+    assertThat(repository.prune(Duration.ofDays(7), at(3_000_000))).hasSize(2);
   }
 
   @Test

@@ -1,0 +1,95 @@
+package org.raftbroker.server.cluster;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The cluster time at one instant, and the rules by which it follows the wall clock. Pure.
+ *
+ * <p>Moving forward deletes messages, and log time can never move back. Cluster time therefore
+ * ignores a step of the wall clock, and advances with the monotonic clock, until the wall clock has
+ * been stable for {@link #HOLD}. It then steps forward, or runs slower until the wall clock has
+ * caught up.
+ *
+ * @param nanos the instant, on the monotonic clock
+ * @param wallMillis the wall clock time on which most nodes agree
+ * @param stableSinceNanos when the wall clock last jumped
+ * @param isConfirmed false while a restarted node cannot tell a long downtime from a clock jump
+ */
+record ClusterTime(
+    long nanos, long millis, long wallMillis, long stableSinceNanos, boolean isConfirmed) {
+  /** Time for NTP or an operator to correct a wrong clock. */
+  static final Duration HOLD = Duration.ofMinutes(15);
+
+  /** Much shorter than {@link #HOLD}, because the node accepts no writes meanwhile. */
+  static final Duration CONFIRMATION = Duration.ofSeconds(30);
+
+  /** A longer apparent downtime needs confirmation. */
+  private static final Duration USUAL_DOWNTIME = Duration.ofMinutes(10);
+
+  /** A smaller forward step, as after a live migration of a VM, is adopted immediately. */
+  private static final Duration SMALL_STEP = Duration.ofMinutes(1);
+
+  /** While slewing, cluster time loses one part in this many. */
+  private static final int SLEW_DIVISOR = 10;
+
+  static ClusterTime of(long nanos, long wallMillis) {
+    return new ClusterTime(nanos, wallMillis, wallMillis, nanos, true);
+  }
+
+  /** Returns how far the wall clock is ahead; 0 while cluster time follows it. */
+  long offsetMillis() {
+    return wallMillis - millis;
+  }
+
+  /** Extrapolates the cluster time. */
+  long millisAt(long nowNanos) {
+    long elapsed = TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
+    boolean isSlewing = offsetMillis() < 0 && isStableFor(HOLD);
+    return millis + elapsed - (isSlewing ? Math.min(elapsed / SLEW_DIVISOR, -offsetMillis()) : 0);
+  }
+
+  /** Extrapolates the wall clock time. */
+  long wallMillisAt(long nowNanos) {
+    return wallMillis + TimeUnit.NANOSECONDS.toMillis(nowNanos - nanos);
+  }
+
+  /** Advances to a new reading of the wall clock, without adopting it. */
+  ClusterTime advance(long nowNanos, long wall) {
+    boolean isStable = ClockVote.agree(wall, wallMillisAt(nowNanos));
+    return new ClusterTime(
+        nowNanos, millisAt(nowNanos), wall, isStable ? stableSinceNanos : nowNanos, isConfirmed);
+  }
+
+  /** Continues from a known cluster time, and adopts the wall clock time if that is safe. */
+  ClusterTime continueFrom(long knownMillis) {
+    long step = wallMillis - knownMillis;
+    boolean adopts =
+        step >= -ClockVote.MAX_SKEW_MILLIS && (step <= SMALL_STEP.toMillis() || isStableFor(HOLD));
+    return at(adopts ? wallMillis : knownMillis, true);
+  }
+
+  /** Decides the time after a restart, when no running node knows it. */
+  ClusterTime restartFrom(SavedTime saved) {
+    for (long candidate : List.of(wallMillis, wallMillis - saved.offsetMillis())) {
+      long downtime = candidate - saved.millis();
+      if (downtime >= -ClockVote.MAX_SKEW_MILLIS && downtime <= USUAL_DOWNTIME.toMillis()) {
+        return at(candidate, true);
+      }
+    }
+    // Serving with the saved time is no option: after a real outage, new messages would get old
+    // timestamps, and expire as soon as the time is corrected.
+    return isStableFor(CONFIRMATION)
+        ? at(Math.max(wallMillis, saved.millis()), true)
+        : at(saved.millis(), false);
+  }
+
+  private ClusterTime at(long clusterMillis, boolean confirmed) {
+    return new ClusterTime(nanos, clusterMillis, wallMillis, stableSinceNanos, confirmed);
+  }
+
+  private boolean isStableFor(Duration time) {
+    return nanos - stableSinceNanos >= time.toNanos();
+  }
+}
