@@ -549,7 +549,7 @@ def variants():
         "the chart with the example's values": lambda: chart(example("helm file")),
         "the chart for production": lambda: chart(example("helm production file")),
         "the chart without Envoy": lambda: chart(
-            "{envoy: {enabled: false}, oneMachine: true, external: {enabled: true, type: NodePort}, settings: {shutdown: {timeout: 90s}}}"
+            "{envoy: {enabled: false}, oneMachine: true, external: {enabled: true, type: NodePort, sourceRanges: [10.0.0.0/8]}, settings: {shutdown: {timeout: 90s}}}"
         ),
         "the example overlay": lambda: overlay(example("kustomize file")),
         "an overlay in another namespace": lambda: overlay("{namespace: other, resources: [../deploy/kustomize/embedded]}"),
@@ -593,6 +593,18 @@ def wrong_values():
         except RuntimeError as e:
             if "schema" not in str(e):
                 yield str(e)
+
+
+def least_privilege():
+    """Backups run without the nodes' key, and external access needs a list of networks."""
+    manifests = chart(example("backup file"))
+    yield from schemas(manifests)
+    for volume in manifests.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]["volumes"]:
+        for source in volume.get("projected", {}).get("sources", [volume]):
+            if "secret" in source and [item["key"] for item in source["secret"].get("items", [])] != ["ca.crt"]:
+                yield f"the backup's volume {volume['name']} has more of a Secret than ca.crt"
+    if "sourceRanges" not in str(problems_of("helm", "template", ROOT / "deploy", "--kube-version=1.29.0", "--set=external.enabled=true")):
+        yield "the chart accepts external.enabled without external.sourceRanges"
 
 
 def breakages():
@@ -718,6 +730,7 @@ def main():
         report("Helm's lint accepts the chart", problems_of("helm", "lint", "--strict", ROOT / "deploy"))
         report("the chart has the project's version", list(versions()))
         report("the chart refuses wrong values", list(wrong_values()))
+        report("the chart grants no more access than needed", list(least_privilege()))
         report("deploy/kustomize is up to date", problems_of(ROOT / "deploy" / "kustomize" / "render", "--check"))
         for name, manifests_of in variants().items():
             problems = []

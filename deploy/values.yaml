@@ -66,8 +66,8 @@ external:
   enabled: false
   type: LoadBalancer
   annotations: {}
-  # The networks from which clients may connect.
-  sourceRanges: [0.0.0.0/0]
+  # The networks from which clients may connect, such as [203.0.113.0/24]. Required if enabled, because the port also serves administration.
+  sourceRanges: []
 
 # Regular backups (docs/backup.md). To restore one, install with settings.restore.from.
 backup:

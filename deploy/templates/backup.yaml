@@ -15,6 +15,8 @@ spec:
       command:
         - brokerctl
         - --server=broker-0.broker-peers:9091,broker-1.broker-peers:9091,broker-2.broker-peers:9091
+        - --tls-ca=/etc/raftbroker-client/ca.crt
+        - --token-file=/etc/raftbroker-client/token
         - backup
         - create
         - {{ quote .Values.backup.target }}
@@ -25,20 +27,23 @@ spec:
         {{- end }}
       envFrom:
         - secretRef: {name: broker-backup, optional: true}
-      env:
-        {{- include "raftbroker.brokerctl" . | nindent 8 }}
       resources:
         requests: {cpu: 100m, memory: 512Mi}
         limits: {memory: 512Mi}
       {{- include "raftbroker.containerSecurity" . | nindent 6 }}
       volumeMounts:
-        - {name: certificates, mountPath: /etc/raftbroker-tls, readOnly: true}
+        - {name: credentials, mountPath: /etc/raftbroker-client, readOnly: true}
         - {name: tmp, mountPath: /tmp}
         {{- if .Values.backup.claim }}
         - {name: backups, mountPath: /backups}
         {{- end }}
   volumes:
-    - {name: certificates, secret: {secretName: broker-nodes, defaultMode: 0440}}
+    # A token with only the permission "backup" (backup-permission.yaml), and the CA certificate without the nodes' key.
+    - name: credentials
+      projected:
+        sources:
+          - serviceAccountToken: {path: token, audience: raftbroker}
+          - secret: {name: broker-nodes, items: [{key: ca.crt, path: ca.crt}]}
     - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
     {{- with .Values.backup.claim }}
     - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}

@@ -1,5 +1,8 @@
 {{- with .Values.external }}
 {{- if .enabled }}
+{{- if not .sourceRanges }}
+{{- fail "external.sourceRanges is empty; list the networks of your clients, or 0.0.0.0/0 to admit everyone" }}
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:

@@ -339,6 +339,9 @@ spec:
               app.kubernetes.io/name: raftbroker-backup
         - podSelector:
             matchLabels:
+              app.kubernetes.io/name: raftbroker-backup-permission
+        - podSelector:
+            matchLabels:
               app.kubernetes.io/name: raftbroker-test
       ports:
         - {port: grpc}

@@ -1,4 +1,4 @@
-# A Service of the type LoadBalancer, for clients outside Kubernetes.
+# A Service of the type LoadBalancer, for clients outside Kubernetes. It admits private networks; for others, patch the Service and the NetworkPolicy.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

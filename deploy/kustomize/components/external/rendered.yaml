@@ -13,7 +13,9 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from:
-        - ipBlock: {cidr: "0.0.0.0/0"}
+        - ipBlock: {cidr: "10.0.0.0/8"}
+        - ipBlock: {cidr: "172.16.0.0/12"}
+        - ipBlock: {cidr: "192.168.0.0/16"}
       ports:
         - {port: 8443}
 ---
@@ -27,7 +29,7 @@ metadata:
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
-  loadBalancerSourceRanges: ["0.0.0.0/0"]
+  loadBalancerSourceRanges: ["10.0.0.0/8","172.16.0.0/12","192.168.0.0/16"]
   selector:
     app.kubernetes.io/name: raftbroker
   ports:

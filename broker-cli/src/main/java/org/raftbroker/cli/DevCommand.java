@@ -31,7 +31,7 @@ final class DevCommand {
   private static final String LAUNCHER_PROPERTY = "raftbroker.server";
 
   private static final String ALL_ACTIONS =
-      "publish,subscribe,fetch,reserve,broadcast,administer,backup";
+      "publish,subscribe,fetch,consume,reserve,broadcast,administer,backup";
 
   @ParentCommand Brokerctl parent;
 

@@ -68,8 +68,10 @@ final class LocalCluster {
     if (isSecured()) {
       return;
     }
-    if (Files.exists(certificates())) {
-      throw Failure.usage(certificates() + " was not made by brokerctl dev; choose another --dir");
+    for (Path path : List.of(certificates(), adminToken())) {
+      if (Files.exists(path)) {
+        throw Failure.usage(path + " was not made by brokerctl dev; choose another --dir");
+      }
     }
     Files.writeString(
         Files.createDirectories(certificates()).resolve(OWN_CERTIFICATES),

@@ -29,6 +29,7 @@ record LocalNode(Path cluster, int number) {
   static final String CLUSTER_NAME = "local";
 
   private static final String HEADER = "# brokerctl dev wrote this file";
+  private static final String CONFIG_DRAFT = "broker.yaml.new";
 
   /** Three nodes share the machine, so each one gets the least memory. */
   private static final String MEMORY = "768MiB";
@@ -89,6 +90,7 @@ record LocalNode(Path cluster, int number) {
    */
   void requireUsable(String sections) throws IOException {
     if (!Files.exists(config())) {
+      requireEmptyDirectory();
       return;
     }
     String text = Files.readString(config());
@@ -103,6 +105,18 @@ record LocalNode(Path cluster, int number) {
       throw Failure.usage(
           "--settings only apply to a new cluster; edit %s, or use 'dev down --delete'"
               .formatted(config()));
+    }
+  }
+
+  /** Rejects a directory with files of others, which {@code dev down --delete} would delete. */
+  private void requireEmptyDirectory() throws IOException {
+    if (Files.isDirectory(directory())) {
+      try (Stream<Path> files = Files.list(directory())) {
+        if (files.anyMatch(file -> !file.endsWith(CONFIG_DRAFT))) {
+          throw Failure.usage(
+              directory() + " has files that brokerctl dev did not create; choose another --dir");
+        }
+      }
     }
   }
 
@@ -135,7 +149,7 @@ record LocalNode(Path cluster, int number) {
                 id(),
                 quoted(directory()),
                 sections);
-    Path draft = Files.createDirectories(directory()).resolve("broker.yaml.new");
+    Path draft = Files.createDirectories(directory()).resolve(CONFIG_DRAFT);
     Files.move(Files.writeString(draft, text), config(), StandardCopyOption.ATOMIC_MOVE);
   }
 

@@ -220,7 +220,8 @@ public final class BrokerNode {
         new ControlPlane(
             config, version, map, ratis, own, peers, membership, sharedStorage, clock, applied);
     security =
-        new Security(config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock::wallTime);
+        new Security(
+            config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock::wallTime);
     ratis.shards().watch(shard -> shard.useTenants(() -> security.policy.get().tenants()));
     dispatchers.useDeadLetterQuota(security.quotas::storeDeadLetter);
     PeerBroadcast broadcast = new PeerBroadcast(delivery, patterns, peers, clock);

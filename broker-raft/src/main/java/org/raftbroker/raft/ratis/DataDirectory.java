@@ -5,13 +5,17 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.List;
 import java.util.Properties;
 import java.util.UUID;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.health.DiskConfig;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * All files that a node keeps on disk. One process uses the directory at a time. It belongs to one
@@ -34,6 +38,28 @@ import org.raftbroker.raft.health.DiskConfig;
  * </pre>
  */
 public final class DataDirectory implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(DataDirectory.class);
+
+  /** The entries that a node overwrites or deletes. */
+  private static final List<String> OWN_ENTRIES =
+      List.of(
+          "raft",
+          "store",
+          "term",
+          "quarantine",
+          "checkpoints",
+          "staging",
+          "probe",
+          "ballast",
+          "bootstrap",
+          "cluster-time",
+          "force-new-cluster");
+
+  private static final int SETGID = 02000;
+  private static final int STICKY = 01000;
+  private static final int GROUP_ACCESS = 0070;
+  private static final int OTHER_ACCESS = 0007;
+
   private static final String SHARDS = "shards";
   private static final String DISK = "disk";
 
@@ -74,15 +100,11 @@ public final class DataDirectory implements AutoCloseable {
       if (Files.exists(file)) {
         wanted = check(wanted, file);
       } else {
-        if (Files.exists(root.resolve("raft")) || Files.exists(root.resolve("store"))) {
-          throw new IOException(
-              root
-                  + " has data but no node.properties, so its owner is unknown; restore that file,"
-                  + " or name an empty directory (node.dataDir)");
-        }
+        requireUnused(root);
         wanted.setProperty(DISK, UUID.randomUUID().toString());
         Durable.write(file, wanted, "The owner of this data. Do not edit.");
       }
+      makePrivate(root);
       return new DataDirectory(
           root,
           lockFile,
@@ -92,6 +114,35 @@ public final class DataDirectory implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       lockFile.close();
       throw e;
+    }
+  }
+
+  private static void requireUnused(Path root) throws IOException {
+    for (String entry : OWN_ENTRIES) {
+      if (Files.exists(root.resolve(entry), LinkOption.NOFOLLOW_LINKS)) {
+        throw new IOException(
+            "%s contains \"%s\" but no node.properties, so its owner is unknown; restore that file, or name an empty directory (node.dataDir)"
+                .formatted(root, entry));
+      }
+    }
+  }
+
+  /**
+   * Denies other users access. The group of a setgid directory keeps it, because Kubernetes grants
+   * a pod's {@code fsGroup} access that way. A shared directory such as /tmp is not changed; there,
+   * and in a directory of another user, the launcher's umask protects the files.
+   */
+  private static void makePrivate(Path root) throws IOException {
+    int mode = (Integer) Files.getAttribute(root, "unix:mode");
+    int denied = (mode & SETGID) == 0 ? GROUP_ACCESS | OTHER_ACCESS : OTHER_ACCESS;
+    if ((mode & denied) != 0 && (mode & STICKY) == 0) {
+      try {
+        Files.setAttribute(root, "unix:mode", mode & ~denied);
+      } catch (IOException e) {
+        log.atWarn()
+            .addKeyValue("why", e.getMessage())
+            .log("cannot make node.dataDir private; let this node's user own it");
+      }
     }
   }
 

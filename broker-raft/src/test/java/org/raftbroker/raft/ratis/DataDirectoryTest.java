@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,6 +52,31 @@ class DataDirectoryTest {
         .hasMessageContaining("archive \"false\", the configuration says \"true\"");
     DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)
         .close(); // a refusal releases the directory
+  }
+
+  /** A node deletes these entries, and used to do so in a directory that it had never used. */
+  @Test
+  void rejectsANewDirectoryWithEntriesThatItWouldDelete() throws Exception {
+    for (String entry : List.of("checkpoints", "staging", "ballast")) {
+      Path used = parent.resolve("with-" + entry);
+      Files.createDirectories(used.resolve(entry));
+
+      assertThatThrownBy(() -> DataDirectory.open(used, "c", "n1", 3, false, DiskConfig.DEFAULT))
+          .hasMessageContaining("contains \"" + entry);
+    }
+  }
+
+  @Test
+  void becomesPrivateExceptForAnFsGroupOrASharedDirectory() throws Exception {
+    assertThat(modeAfterOpening(0755)).isEqualTo(0700);
+    assertThat(modeAfterOpening(02775)).isEqualTo(02770);
+    assertThat(modeAfterOpening(01777)).isEqualTo(01777);
+  }
+
+  private int modeAfterOpening(int mode) throws IOException {
+    Files.setAttribute(Files.createDirectories(root), "unix:mode", mode);
+    DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT).close();
+    return (Integer) Files.getAttribute(root, "unix:mode") & 07777;
   }
 
   @Test

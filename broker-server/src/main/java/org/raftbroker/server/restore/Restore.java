@@ -144,7 +144,8 @@ public final class Restore {
     log.atInfo()
         .addKeyValue("backup", point.backup())
         .addKeyValue("until", point.until())
-        .log("backup restored; groups are paused");
+        .log(
+            "backup restored; groups are paused; keys and permissions that were revoked after this time are valid again, so revoke them again");
     return true;
   }
 

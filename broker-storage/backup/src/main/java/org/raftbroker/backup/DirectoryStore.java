@@ -9,17 +9,23 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/** Objects as files below a directory. */
+/**
+ * Objects as files below a directory, which may also contain files of other programs. What it
+ * creates is private to its owner.
+ */
 record DirectoryStore(Path root) implements ObjectStore {
   /** Has the files that are being written. */
   private static final String DRAFTS = "tmp";
+
+  private static final String DRAFT_PREFIX = "raftbroker-draft-";
 
   /** An older draft belongs to a process that was killed. */
   private static final Duration DRAFT_AGE = Duration.ofHours(1);
@@ -27,9 +33,10 @@ record DirectoryStore(Path root) implements ObjectStore {
   @Override
   public void put(String name, byte[] content) throws IOException {
     Path file = root.resolve(name);
-    Path draft = created(root.resolve(DRAFTS)).resolve(UUID.randomUUID().toString());
-    deleteOldDrafts();
+    // Only its owner can read a temporary file.
+    Path draft = Files.createTempFile(created(root.resolve(DRAFTS)), DRAFT_PREFIX, "");
     try {
+      deleteDraftsBefore(Files.getLastModifiedTime(draft).toInstant().minus(DRAFT_AGE));
       sync(Files.write(draft, content));
       Path folder = created(parent(file));
       Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
@@ -39,10 +46,11 @@ record DirectoryStore(Path root) implements ObjectStore {
     }
   }
 
-  private void deleteOldDrafts() throws IOException {
+  private void deleteDraftsBefore(Instant time) throws IOException {
     for (String name : list(DRAFTS)) {
       Path draft = root.resolve(DRAFTS).resolve(name);
-      if (System.currentTimeMillis() - draft.toFile().lastModified() > DRAFT_AGE.toMillis()) {
+      if (name.matches(DRAFT_PREFIX + "[0-9]+")
+          && draft.toFile().lastModified() < time.toEpochMilli()) {
         Files.deleteIfExists(draft);
       }
     }
@@ -52,7 +60,9 @@ record DirectoryStore(Path root) implements ObjectStore {
   private static Path created(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
       Path parent = created(parent(directory));
-      Files.createDirectories(directory);
+      Files.createDirectories(
+          directory,
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
       sync(parent);
     }
     return directory;
@@ -93,7 +103,10 @@ record DirectoryStore(Path root) implements ObjectStore {
     Path file = root.resolve(name);
     Files.deleteIfExists(file);
     try {
-      Files.deleteIfExists(parent(file));
+      // Only the folder of one backup's log: a top-level folder may have existed before.
+      if (Path.of(name).getNameCount() > 2) {
+        Files.deleteIfExists(parent(file));
+      }
     } catch (DirectoryNotEmptyException stillUsed) {
       // The folder goes with its last object.
     }

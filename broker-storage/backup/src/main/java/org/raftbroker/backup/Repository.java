@@ -56,6 +56,9 @@ public final class Repository implements AutoCloseable {
 
   private static final String TIME_SHAPE = "[0-9]{8}T[0-9]{6}\\.[0-9]{3}Z";
 
+  /** The names of the parts that nodes produce. */
+  private static final String PART_SHAPE = "[0-9a-f]{32}\\.[0-9]+";
+
   private final ObjectStore store;
   private final String location;
 
@@ -118,7 +121,19 @@ public final class Repository implements AutoCloseable {
     if (!manifest.getUnknownFields().asMap().isEmpty()) {
       throw new BackupException("a newer version wrote backup " + time + "; use that version");
     }
+    requireHexadecimalTags(manifest);
     return new Backup(time, manifest, log(time));
+  }
+
+  /** A tag becomes a path, so a hostile node or manifest could otherwise leave the target. */
+  private static void requireHexadecimalTags(Manifest manifest) throws BackupException {
+    for (StoredFile file : Backup.files(manifest)) {
+      if (!file.getTag().matches("[0-9a-f]{1,64}")) {
+        throw new BackupException(
+            "the file tag \"%s\" is not 1 to 64 hexadecimal digits; check the node or backup that supplied it"
+                .formatted(file.getTag()));
+      }
+    }
   }
 
   private List<Segment> log(Instant backup) throws IOException {
@@ -165,6 +180,7 @@ public final class Repository implements AutoCloseable {
 
   /** Begins a backup, and returns the names of the parts that need not be put again. */
   public Set<String> begin(Instant time, Manifest manifest) throws IOException {
+    requireHexadecimalTags(manifest);
     put(UNFINISHED + TIME.format(time), manifest.toByteString());
     return store.list(FILES);
   }
@@ -190,8 +206,9 @@ public final class Repository implements AutoCloseable {
 
   /** Deletes from the end, so that an interruption leaves a shorter log, not a broken one. */
   private void deleteLog(Instant backup) throws IOException {
-    for (String segment : new TreeSet<>(store.list(logOf(backup))).descendingSet()) {
-      store.delete(logOf(backup) + segment);
+    List<Segment> log = log(backup);
+    for (int i = log.size() - 1; i >= 0; i--) {
+      store.delete(nameOf(backup, log.get(i)));
     }
   }
 
@@ -233,18 +250,21 @@ public final class Repository implements AutoCloseable {
     NavigableSet<Instant> finished = requireTimes();
     Instant furthest = point(null).backup();
     List<Instant> old = new ArrayList<>();
+    Set<String> released = new HashSet<>();
     for (Instant time : finished) {
       boolean isNewest = time.equals(furthest) || time.equals(finished.last());
       if (!isNewest
           && time.isBefore(earliest)
           && Backup.until(time, log(time)).isBefore(earliest)) {
         old.add(time);
+        released.addAll(partsOfIntact(BACKUPS + TIME.format(time)));
       } else {
         unused.removeAll(partNames(backup(time).manifest()));
       }
     }
     for (Instant time : unfinished) {
       if (time.isBefore(earliest) && time.isBefore(finished.last())) {
+        released.addAll(partsOfIntact(UNFINISHED + TIME.format(time)));
         abandon(time);
       } else {
         unused.removeAll(partNames(Manifest.parseFrom(get(UNFINISHED + TIME.format(time)))));
@@ -255,11 +275,27 @@ public final class Repository implements AutoCloseable {
       store.delete(BACKUPS + TIME.format(time));
     }
     for (String part : unused) {
-      if (part.matches("[0-9a-f]+\\.[0-9]+")) { // the directory may have files of others
+      // The target may have files of others. A part is ours if a manifest or its checksum proves
+      // it.
+      if (released.contains(part) || (part.matches(PART_SHAPE) && intact(FILES + part) != null)) {
         store.delete(FILES + part);
       }
     }
     return old;
+  }
+
+  private Set<String> partsOfIntact(String manifest) throws IOException {
+    ByteString content = intact(manifest);
+    return content == null ? Set.of() : partNames(Manifest.parseFrom(content));
+  }
+
+  /** Returns an object's content; null if it is missing, or its checksum does not match. */
+  private @Nullable ByteString intact(String name) throws IOException {
+    try {
+      return get(name);
+    } catch (BackupException.Damaged e) {
+      return null;
+    }
   }
 
   private static Set<String> partNames(Manifest manifest) {

@@ -7,9 +7,13 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -91,6 +95,56 @@ final class RepositoryTest {
     assertThat(names("logs")).hasSize(3);
     assertThat(names("unfinished")).hasSize(1);
     assertThat(new Verifier(repository).damage(at(20))).isEmpty();
+  }
+
+  /**
+   * Everything old in TARGET/tmp used to be deleted, as were files with names like those of parts.
+   */
+  @Test
+  void neverDeletesFilesOfOthers() throws IOException {
+    finished(10, 10, "a");
+    List<Path> foreign = new ArrayList<>();
+    for (String name :
+        List.of(
+            "tmp/dump.sql",
+            "tmp/" + UUID.randomUUID(),
+            "files/2024.01",
+            "files/" + "c".repeat(32) + ".1",
+            "logs/19700101T000010.000Z/notes")) {
+      foreign.add(oldFile(name));
+    }
+    Path abandonedDraft = oldFile("tmp/raftbroker-draft-1");
+    Part orphan = new Part("d".repeat(32) + ".0", 0, 1);
+    repository.put(orphan, ByteString.copyFromUtf8("d"));
+
+    finished(20, 20, "b");
+    assertThat(repository.prune(at(20))).containsExactly(at(10));
+
+    assertThat(files()).containsAll(foreign).doesNotContain(abandonedDraft);
+    assertThat(names("files")).doesNotContain("a.0", orphan.name());
+  }
+
+  private Path oldFile(String name) throws IOException {
+    return Files.setLastModifiedTime(
+        Files.writeString(directory.resolve(name), "x"), FileTime.from(at(1)));
+  }
+
+  @Test
+  void createsOnlyPrivateFilesAndDirectories() throws IOException {
+    finished(10, 10, "a");
+
+    try (Stream<Path> all = Files.walk(directory)) {
+      for (Path path : all.skip(1).toList()) {
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
+            .endsWith("------");
+      }
+    }
+  }
+
+  @Test
+  void rejectsATagThatLeavesTheTarget() {
+    assertThatThrownBy(() -> repository.begin(at(10), manifest("../../a")))
+        .hasMessageContaining("hexadecimal");
   }
 
   @Test
