@@ -106,7 +106,7 @@ final class TenantIsolationTest {
     sweepers.start();
 
     await().atMost(BOUND).until(() -> backlog() == 0);
-    assertThat(mostUpdatesPerEntry).hasValueBetween(1, 9_000);
+    assertThat(mostUpdatesPerEntry).hasValueBetween(1, 4_500);
   }
 
   @Test

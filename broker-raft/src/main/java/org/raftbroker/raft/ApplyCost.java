@@ -24,7 +24,7 @@ import org.raftbroker.raft.command.Command.SubjectCommand;
  * @param isFinalized whether all nodes split a submission that the leader rejects
  */
 record ApplyCost(ToIntFunction<Subject> fanOut, IntSupplier shards, BooleanSupplier isFinalized) {
-  private static final int NODE_BUDGET = 8_192;
+  private static final int NODE_BUDGET = 4_096;
   private static final int MIN_BUDGET = 1_024;
 
   /** Version 1.1 cannot split a submission, so only those that endanger the heap are rejected. */

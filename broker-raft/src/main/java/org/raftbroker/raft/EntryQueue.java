@@ -1,10 +1,15 @@
 package org.raftbroker.raft;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
@@ -24,11 +29,21 @@ import org.raftbroker.storage.Outcome;
  * is too costly by itself never reaches the log. It gets {@link Outcome#OUT_OF_ORDER}, which every
  * version takes for "this attempt changed nothing", and its sender splits it.
  *
- * <p>Any thread. Entries are proposed in the order in which their submissions arrived.
+ * <p>Any thread. The submissions of each origin are proposed in the order in which they arrived.
+ * Cheap submissions overtake the costly ones of other origins.
  */
 final class EntryQueue {
   /** Most full entries in flight, enough to keep disk and network busy; more would only wait. */
   private static final int MAX_FULL_IN_FLIGHT = 3;
+
+  /**
+   * After a full entry with more than this cost per message, similar submissions pause for as long
+   * as it took. Commits do not wait for followers to apply, so these would otherwise fall behind,
+   * and with them the reads of all tenants.
+   */
+  private static final long HIGH_FAN_OUT = 16;
+
+  private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private final int shard;
   private final ReplicatedLog log;
@@ -40,6 +55,7 @@ final class EntryQueue {
   private final Deque<Waiting> waiting = new ArrayDeque<>();
   private long waitingBytes;
   private int inFlight;
+  private boolean pausesHighFanOut;
 
   EntryQueue(int shard, ReplicatedLog log, ReplicatedShard.Shared shared, ApplyCost cost) {
     this.cost = cost;
@@ -93,14 +109,16 @@ final class EntryQueue {
     List<Proposed> proposed = new ArrayList<>(1);
     while (!waiting.isEmpty()
         && (inFlight == 0 || (waitingBytes >= maxEntryBytes && inFlight < MAX_FULL_IN_FLIGHT))) {
+      boolean wasPaused = pausesHighFanOut;
       List<Waiting> entry = takeEntry();
       if (entry.isEmpty()) {
-        break; // all were rejected
+        break; // all were rejected or postponed
       }
       inFlight++;
       proposed.add(
           new Proposed(
               entry,
+              pausesHighFanOut && !wasPaused,
               shared.timer().nanoTime(),
               log.append(entry.stream().map(Waiting::submission).toList())));
     }
@@ -125,24 +143,37 @@ final class EntryQueue {
     long bytes = 0;
     long entryCost = 0;
     boolean changesGroup = false;
-    for (Waiting next = waiting.peek(); next != null; next = waiting.peek()) {
-      if (!entry.isEmpty() && bytes + next.bytes > maxEntryBytes) {
-        break;
-      }
+    Set<Long> postponedOrigins = new HashSet<>();
+    for (Iterator<Waiting> each = waiting.iterator(); each.hasNext(); ) {
+      Waiting next = each.next();
       Command command = next.submission.command();
-      List<Subject> subjects = ApplyCost.subjects(command);
-      ApplyCost.Meter meter = cost.meter();
-      if (meter.add(subjects, cost.budget()) < subjects.size() && cost.exceedsLimit(subjects)) {
-        reject(waiting.remove());
+      if (postponedOrigins.contains(next.submission.origin())) {
         continue;
       }
-      entryCost += meter.total();
-      if ((!entry.isEmpty() && meter.total() > 0 && entryCost > cost.budget())
+      if ((!entry.isEmpty() && bytes + next.bytes > maxEntryBytes)
           || (changesGroup && command instanceof ReplaceGroup)) {
         break;
       }
+      List<Subject> subjects = ApplyCost.subjects(command);
+      ApplyCost.Meter meter = cost.meter();
+      if (meter.add(subjects, cost.budget()) < subjects.size() && cost.exceedsLimit(subjects)) {
+        each.remove();
+        reject(next);
+        continue;
+      }
+      boolean hasHighFanOut = meter.total() > HIGH_FAN_OUT * subjects.size();
+      if ((hasHighFanOut && pausesHighFanOut)
+          || (entryCost > 0 && meter.total() > 0 && entryCost + meter.total() > cost.budget())) {
+        if (next.submission.origin() != Submission.NO_ORIGIN) { // settlements may overtake a sweep
+          postponedOrigins.add(next.submission.origin());
+        }
+        continue;
+      }
+      entryCost += meter.total();
+      pausesHighFanOut |= hasHighFanOut && entryCost > cost.budget() / 2;
       changesGroup |= command instanceof ReplaceGroup;
-      entry.add(waiting.remove());
+      each.remove();
+      entry.add(next);
       bytes += next.bytes;
     }
     waitingBytes -= bytes;
@@ -159,6 +190,10 @@ final class EntryQueue {
     synchronized (this) {
       inFlight--;
     }
+    if (done.startsPause) {
+      long nanos = Math.min(shared.timer().nanoTime() - done.startNanos, MAX_PAUSE_NANOS);
+      shared.timer().schedule(Duration.ofNanos(nanos), this::endPause);
+    }
     if (outcomes != null) {
       observe(done);
       for (int i = 0; i < outcomes.size(); i++) {
@@ -170,6 +205,13 @@ final class EntryQueue {
     }
     // Last, because this node's group commit adds its next submission when it gets the outcome.
     // That submission would otherwise miss the next entry by microseconds.
+    proposeWaiting();
+  }
+
+  private void endPause() {
+    synchronized (this) {
+      pausesHighFanOut = false;
+    }
     proposeWaiting();
   }
 
@@ -187,5 +229,8 @@ final class EntryQueue {
   private record Waiting(Submission submission, int bytes, CompletableFuture<Outcome> outcome) {}
 
   private record Proposed(
-      List<Waiting> entry, long startNanos, CompletableFuture<List<Outcome>> outcomes) {}
+      List<Waiting> entry,
+      boolean startsPause,
+      long startNanos,
+      CompletableFuture<List<Outcome>> outcomes) {}
 }

@@ -18,6 +18,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -32,6 +33,8 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.Tenants;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
@@ -168,8 +171,39 @@ class GroupCommitTest {
       for (int i = 0; i < 2_000; i++) {
         assertThat(outcome.id(i)).isEqualTo(1 + i / 100);
       }
-      assertThat(log.appliedSubjects).allMatch(entry -> entry.size() <= 17);
+      assertThat(log.appliedSubjects).allMatch(entry -> entry.size() <= 9);
       assertThat(log.appliedSubjects.stream().flatMap(List::stream).limit(100)).contains(ORDERS);
+    }
+  }
+
+  @Test
+  void costlySubmissionsOfSeveralNodesGetSeparateEntries() throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      log.goDeaf();
+      EntryQueue entries =
+          new EntryQueue(
+              0,
+              log,
+              SharedParts.of("n1", PATIENT, NOBODY, shard -> List.of(), timer, 5_000),
+              MANY_GROUPS);
+      Command costly =
+          new AppendBatch(IntStream.range(0, 3).mapToObj(i -> message("acme." + i, 0)).toList());
+      Command cheap = new ReserveIds(ORDERS, 1);
+      CompletableFuture<?>[] outcomes =
+          Stream.of(
+                  new Submission(1, 1, cheap),
+                  new Submission(2, 1, costly),
+                  new Submission(3, 1, costly),
+                  new Submission(3, 2, cheap),
+                  new Submission(4, 1, cheap))
+              .map(entries::add)
+              .toArray(CompletableFuture<?>[]::new);
+
+      log.hearAgain();
+      CompletableFuture.allOf(outcomes).handle((done, lost) -> true).get(30, TimeUnit.SECONDS);
+
+      assertThat(log.entrySizes).as("origin 4 overtakes origin 3").containsExactly(1, 2, 2);
     }
   }
 

@@ -66,7 +66,8 @@ import org.raftbroker.time.FairLimiter;
  * dies in between, the leader of each shard repairs its copy. Any thread; nothing blocks. Futures
  * fail with a {@link BrokerException}.
  */
-public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings) {
+public record Groups(
+    Leaders leaders, InstantSource clock, FairLimiter listings, FairLimiter changes) {
 
   /** The shard that says which groups exist. */
   static final int SHARD = 0;
@@ -75,16 +76,22 @@ public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings)
   private static final int REPAIR_PAGE = 1_000;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
-  /** A listing holds pages of several shards in memory, about a megabyte each. */
+  /** A listing or a dead letter takes megabytes of heap and of the connection to the leader. */
   private static final int CONCURRENT_LISTINGS = 2;
 
-  private static final int MAX_WAITING_LISTINGS = 1_024;
+  /**
+   * Leaders apply one change at a time. Further changes wait here, where no peer call times out.
+   */
+  private static final int CONCURRENT_CHANGES = 4;
+
+  private static final int MAX_WAITING_PER_TENANT = 2_048;
 
   public Groups(Leaders leaders, InstantSource clock) {
     this(
         leaders,
         clock,
-        new FairLimiter(leaders.scheduler(), CONCURRENT_LISTINGS, MAX_WAITING_LISTINGS));
+        new FairLimiter(leaders.scheduler(), CONCURRENT_LISTINGS, MAX_WAITING_PER_TENANT),
+        new FairLimiter(leaders.scheduler(), CONCURRENT_CHANGES, MAX_WAITING_PER_TENANT));
   }
 
   /** Returns a group as shard 0 has it; fails with {@link Reason#GROUP_NOT_FOUND}. */
@@ -113,10 +120,9 @@ public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings)
             clock.millis(),
             GroupDefinition.startMillis(start, clock.millis()),
             Progress.NONE);
-    return change(
-        name,
+    return changeInTurn(
+        created,
         share,
-        MAX_ATTEMPTS,
         found -> {
           // A program that starts again must not undo what an operator has changed, or fail on it.
           if (found.isPresent()
@@ -153,10 +159,9 @@ public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings)
 
   /** Changes the very group for which the caller has checked its permission. */
   private CompletableFuture<Void> change(Group group, Function<Group, Optional<Group>> change) {
-    return change(
-        group.name(),
+    return changeInTurn(
+        group,
         Share.UNLIMITED,
-        MAX_ATTEMPTS,
         found ->
             change.apply(
                 found
@@ -173,6 +178,12 @@ public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings)
                 done
                     ? copyToAll(name)
                     : again(attempts, () -> change(name, share, attempts - 1, change)));
+  }
+
+  private CompletableFuture<Void> changeInTurn(
+      Group group, Share share, UnaryOperator<Optional<Group>> change) {
+    return changes.compose(
+        tenantOf(group), () -> change(group.name(), share, MAX_ATTEMPTS, change));
   }
 
   private CompletableFuture<Void> copyToAll(String name) {
@@ -531,8 +542,10 @@ public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings)
 
   /** Returns how far each wanted group that has a subject has come in it, by group. */
   public CompletableFuture<List<Position>> positions(Subject subject, Predicate<Group> wanted) {
-    return leaders
-        .ask(subject, GroupRequest.newBuilder().setPositions(subject.name()))
+    return listings
+        .compose(
+            leaders.shards().get(SHARD).tenants().nameOf(subject),
+            () -> leaders.ask(subject, GroupRequest.newBuilder().setPositions(subject.name())))
         .thenApply(
             answer -> {
               Set<String> names =
@@ -545,10 +558,15 @@ public record Groups(Leaders leaders, InstantSource clock, FairLimiter listings)
   }
 
   public CompletableFuture<Optional<DeadLetter>> deadLetter(Group group, Subject subject, long id) {
-    return leaders
-        .ask(
-            subject,
-            about(group).setDeadLetter(SubjectId.newBuilder().setSubject(subject.name()).setId(id)))
+    return listings
+        .compose(
+            tenantOf(group),
+            () ->
+                leaders.ask(
+                    subject,
+                    about(group)
+                        .setDeadLetter(
+                            SubjectId.newBuilder().setSubject(subject.name()).setId(id))))
         .thenApply(
             answer -> answer.getDeadLettersList().stream().findFirst().map(GroupFormat::toApi));
   }

@@ -46,6 +46,8 @@ final class GroupQueue {
   /** Most workers, and most of their messages, in a description. */
   private static final int MAX_DESCRIBED = 1_000;
 
+  final String tenant;
+
   private final LeaderTerm term;
   private final BacklogAges ages;
   private final Runnable wake;
@@ -76,7 +78,7 @@ final class GroupQueue {
     this.term = term;
     this.ages = ages;
     this.wake = () -> serveSoon.accept(this);
-    String tenant = group.tenant(term.shard.tenants());
+    this.tenant = group.tenant(term.shard.tenants());
     this.payloads = resources.payloads.open(tenant);
     this.archiveReads = resources.archiveReads.open(tenant);
     this.proposer = new Proposer(term, group, payloads);

@@ -1,9 +1,11 @@
 package org.raftbroker.engine.queue.dispatch;
 
+import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -19,6 +21,7 @@ import org.raftbroker.proto.peer.GroupState;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.time.FairLimiter;
+import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -29,13 +32,16 @@ final class GroupQueues {
   /** A tick that is later than this shows that the process or this thread stood still. */
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  /** After serving groups for this long, the thread sends their frames and runs other tasks. */
+  private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
   /** Most wakeups that wait for the thread: some megabytes. Beyond them, it reads the store. */
   private static final int MAX_WAKEUPS = 16_384;
 
   /** The heap that a group's subjects may take in any case: about a hundred subjects. */
   private static final long MIN_ACCOUNT_BYTES = 64 * 1024;
 
-  /** Per tenant and kind of request. Each new worker and each settlement call is a query. */
+  /** Per tenant and kind of request. */
   private static final int MAX_WAITING_QUERIES = 16_384;
 
   private static final int MAX_WAITING_CHANGES = 1_024;
@@ -56,7 +62,9 @@ final class GroupQueues {
   private final BacklogAges ages;
   private final MemoryBudget memory;
   private final Map<String, GroupQueue> queues = new HashMap<>();
-  private final Set<GroupQueue> awake = new LinkedHashSet<>();
+  private final Set<GroupQueue> awake = new HashSet<>();
+  private final FairQueue<GroupQueue> awakeByTenant = new FairQueue<>();
+  private boolean isServing;
   // Any thread may read it.
   private final Map<Long, GroupQueue> queuesByEpoch = new ConcurrentHashMap<>();
   private final AtomicInteger wakeups = new AtomicInteger();
@@ -67,7 +75,7 @@ final class GroupQueues {
   GroupQueues(
       LeaderTerm term, BacklogAges ages, long heapBytes, NodeResources resources, Scheduler reads) {
     this.resources = resources;
-    this.queries = new FairLimiter(term::execute, 4, MAX_WAITING_QUERIES);
+    this.queries = new FairLimiter(term::execute, 2, MAX_WAITING_QUERIES);
     this.changes = new FairLimiter(term::execute, 1, MAX_WAITING_CHANGES);
     this.scans = new FairLimiter(reads, 1, MAX_WAITING_SCANS);
     this.term = term;
@@ -152,15 +160,31 @@ final class GroupQueues {
    * entries.
    */
   private void wake(GroupQueue queue) {
-    if (awake.add(queue) && awake.size() == 1) {
+    if (awake.add(queue)) {
+      awakeByTenant.add(queue.tenant, queue);
+      serveSoon();
+    }
+  }
+
+  private void serveSoon() {
+    if (!isServing && !awake.isEmpty()) {
+      isServing = true;
       term.execute(this::serve);
     }
   }
 
   private void serve() {
-    List<GroupQueue> due = List.copyOf(awake);
-    awake.clear();
-    due.forEach(GroupQueue::serve);
+    long beginNanos = term.nanos();
+    List<GroupQueue> due = new ArrayList<>();
+    int count = awake.size();
+    do {
+      GroupQueue next = Objects.requireNonNull(awakeByTenant.poll());
+      awake.remove(next);
+      due.add(next);
+      next.serve();
+    } while (due.size() < count && term.nanos() - beginNanos < SLICE_NANOS);
+    isServing = false;
+    serveSoon();
     // After all reads: as a follower, this node applies what the next leader does.
     if (term.continues()) {
       due.forEach(GroupQueue::sendFrames);
@@ -232,6 +256,7 @@ final class GroupQueues {
     queues.values().forEach(queue -> queue.close(reason));
     queues.clear();
     awake.clear();
+    awakeByTenant.clear();
     queuesByEpoch.clear();
   }
 }

@@ -63,6 +63,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
     // The log confirms the leader for a settlement, which must be fast.
     if (request.hasSettle()) {
       respond.run();
+    } else if (request.hasGet()) { // cheap, and part of each call of a worker
+      queues.term.confirm(respond, response::completeExceptionally);
     } else {
       queues.term.confirm(
           () -> enqueue(request, respond, response), response::completeExceptionally);
