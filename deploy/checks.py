@@ -385,7 +385,7 @@ def twins(manifests):
     if sidecar["listeners"] != front["listeners"]:
         yield "sidecar.yaml and front.yaml differ in listeners"
     of_sidecar, of_front = named("nodes", sidecar["clusters"]), named("nodes", front["clusters"])
-    for key in ("circuit_breakers", "per_connection_buffer_limit_bytes", "connect_timeout"):
+    for key in ("circuit_breakers", "per_connection_buffer_limit_bytes"):
         if of_sidecar[key] != of_front[key]:
             yield f"sidecar.yaml and front.yaml differ in {key}"
     if windows_to_nodes(sidecar) != windows_to_nodes(front):

@@ -51,6 +51,9 @@ resources:
               # routes limit calls that are not streams.
               stream_idle_timeout: 0s
               request_headers_timeout: 10s
+              # Half of the node's limit, which leaves room for the client certificate. Larger headers would make the node close the
+              # connection that clients share.
+              max_request_headers_kb: 8
               common_http_protocol_options:
                 # For a connection without calls.
                 idle_timeout: 3600s

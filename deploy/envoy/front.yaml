@@ -16,13 +16,42 @@ admin:
   address:
     socket_address: {address: 127.0.0.1, port_value: 9901}
 
-# Limits memory: each connection needs some, with TLS more.
+# Keeps Envoy within a memory limit of 256 MiB, at the expense of the clients that hold memory without using it. With another limit,
+# scale max_heap_size_bytes.
 overload_manager:
+  refresh_interval: 0.05s
+  # Tracks the streams that buffer at least 16 KiB.
+  buffer_factory_config: {minimum_account_to_track_power_of_two: 14}
   resource_monitors:
     - name: envoy.resource_monitors.global_downstream_max_connections
       typed_config:
         "@type": type.googleapis.com/envoy.extensions.resource_monitors.downstream_connections.v3.DownstreamConnectionsConfig
         max_active_downstream_connections: 10000
+    - name: &heap envoy.resource_monitors.fixed_heap
+      typed_config:
+        "@type": type.googleapis.com/envoy.extensions.resource_monitors.fixed_heap.v3.FixedHeapConfig
+        max_heap_size_bytes: 201326592
+  actions:
+    # First close connections that are idle or have not finished their handshake.
+    - name: envoy.overload_actions.reduce_timeouts
+      triggers:
+        - {name: *heap, scaled: {scaling_threshold: 0.3, saturation_threshold: 0.5}}
+      typed_config:
+        "@type": type.googleapis.com/envoy.config.overload.v3.ScaleTimersOverloadActionConfig
+        timer_scale_factors:
+          - {timer: HTTP_DOWNSTREAM_CONNECTION_IDLE, min_timeout: 5s}
+          - {timer: TRANSPORT_SOCKET_CONNECT, min_timeout: 3s}
+    # Then reset the streams that buffer the most.
+    - name: envoy.overload_actions.reset_high_memory_stream
+      triggers:
+        - {name: *heap, scaled: {scaling_threshold: 0.6, saturation_threshold: 0.95}}
+    - name: envoy.overload_actions.shrink_heap
+      triggers:
+        - {name: *heap, threshold: {value: 0.6}}
+    # As a last resort, keep the running calls alive.
+    - name: envoy.overload_actions.stop_accepting_requests
+      triggers:
+        - {name: *heap, threshold: {value: 1.0}}
 
 static_resources:
   listeners:

@@ -74,7 +74,7 @@ record Authentication(
           ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
         // Envoy adds this header to the calls of its clients.
         if (isFromProxy(call) && !headers.containsKey(FORWARDED_FOR)) {
-          MeteredCall.current().chargeToIntermediary("proxy");
+          MeteredCall.current().chargeToClient("proxy");
           return next.startCall(call, headers);
         }
         return Authentication.this.interceptCall(call, headers, next);

@@ -146,8 +146,13 @@ public final class BrokerService {
   }
 
   private PublishFrame frame(Caller caller, List<PublishRequest> requests) {
-    return PublishFrame.of(
-        requests, request -> checked(caller, request), quotas, shards, limits, tracer);
+    PublishFrame frame =
+        PublishFrame.of(
+            requests, request -> checked(caller, request), quotas, shards, limits, tracer);
+    if (frame.isMostlyRejected()) {
+      loops.scheduler().markWasted();
+    }
+    return frame;
   }
 
   private CompletableFuture<Encoded> publishBatch(Caller caller, PublishBatchRequest request) {
@@ -157,7 +162,7 @@ public final class BrokerService {
     // Not on the apply thread, which all clients wait for.
     return answered.thenApplyAsync(
         frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),
-        loops.current());
+        loops.executorFor(caller.client()));
   }
 
   private CompletableFuture<Encoded> fetch(Caller caller, FetchRequest request) {

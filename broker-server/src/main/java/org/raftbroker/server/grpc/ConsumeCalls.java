@@ -23,10 +23,12 @@ import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.SettleRequest;
 import org.raftbroker.proto.SettleResponse;
+import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.proto.peer.DispatchedBatch;
+import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
@@ -80,17 +82,38 @@ final class ConsumeCalls {
             verdicts ->
                 SettleResponse.newBuilder()
                     .addAllResults(
-                        IntStream.range(0, verdicts.size())
-                            .mapToObj(
-                                i ->
-                                    WorkerFormat.result(
-                                        settlements.get(i).getLease(),
-                                        verdicts.get(i),
-                                        observer,
-                                        "Settle"))
-                            .toList())
+                        encode(
+                            IntStream.range(0, verdicts.size())
+                                .mapToObj(
+                                    i ->
+                                        new Relay.Result(
+                                            settlements.get(i).getLease(), verdicts.get(i)))
+                                .toList(),
+                            "Settle"))
                     .build(),
-            loops.current());
+            loops.executorFor(caller.client()));
+  }
+
+  /** Encodes the results of settlements, and reports their errors. On an event loop. */
+  private List<SettleResult> encode(List<Relay.Result> results, String method) {
+    BatchErrors errors = new BatchErrors();
+    List<SettleResult> encoded = new ArrayList<>(results.size());
+    for (Relay.Result result : results) {
+      var builder =
+          SettleResult.newBuilder()
+              .setToken(result.lease().getToken())
+              .setId(result.lease().getId());
+      if (result.status() != SettleStatus.SETTLED) {
+        ErrorStatus error = errors.add(WorkerFormat.error(result.lease(), result.status()));
+        observer.onError(method, error.code(), error.reason());
+        builder.setError(error.proto());
+      }
+      encoded.add(builder.build());
+    }
+    if (errors.count() > BatchErrors.MAX_DETAILED) {
+      loops.scheduler().markWasted();
+    }
+    return encoded;
   }
 
   /**
@@ -253,11 +276,7 @@ final class ConsumeCalls {
     @Override
     public void send(
         List<DispatchedBatch> batches, List<Relay.Result> results, ConsumeResponse rest) {
-      ConsumeResponse.Builder first = rest.toBuilder();
-      results.forEach(
-          result ->
-              first.addResults(
-                  WorkerFormat.result(result.lease(), result.status(), observer, "Consume")));
+      ConsumeResponse.Builder first = rest.toBuilder().addAllResults(encode(results, "Consume"));
       Encoded frame = Encoded.of(first.build().toByteArray());
       for (DispatchedBatch batch : batches) {
         if (frame.size() > 0 && frame.size() + batch.getSerializedSize() > MAX_FRAME_BYTES) {

@@ -30,7 +30,7 @@ record PeersOnly(PeerCredentials own, RequestObserver observer) implements Serve
     } else {
       own.recordCaller(id, headers);
       if (mismatch == null) {
-        MeteredCall.current().chargeToIntermediary("peer:" + id);
+        MeteredCall.current().chargeToPeer(id);
         return next.startCall(call, headers);
       }
       refuse(call, Code.FAILED_PRECONDITION, mismatch);

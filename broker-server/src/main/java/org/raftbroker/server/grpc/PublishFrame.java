@@ -1,9 +1,7 @@
 package org.raftbroker.server.grpc;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
@@ -24,11 +22,6 @@ import org.raftbroker.storage.Outcome;
  * called by any thread.
  */
 final class PublishFrame {
-  /** An error is far larger than an invalid message, so further errors carry only their reason. */
-  static final int MAX_DETAILED_ERRORS = 1000;
-
-  /** An estimate for an error with its text and details. */
-  private static final long ERROR_BYTES = 1024;
 
   private final long[] ids;
   private final @Nullable ErrorStatus[] errors;
@@ -36,8 +29,7 @@ final class PublishFrame {
   private final AtomicInteger unansweredParts = new AtomicInteger();
   private final MessageTracer tracer;
   private final long arrivedNanos = System.nanoTime();
-  private final Map<Reason, ErrorStatus> briefErrors = new HashMap<>();
-  private int rejected;
+  private final BatchErrors rejected = new BatchErrors();
   private int weight;
   private int bodyBytes;
 
@@ -81,7 +73,7 @@ final class PublishFrame {
         shardOfValid[i] = all.get(layout.shardOf(message.subject()));
         WireFormat.checkBody(message, shardOfValid[i].maxBodyBytes(message.subject()));
       } catch (BrokerException refusal) {
-        frame.reject(i, refusal);
+        frame.errors[i] = frame.rejected.add(refusal);
         continue;
       }
       // Refuses the whole frame: later messages would overtake a single one that must be repeated.
@@ -98,29 +90,20 @@ final class PublishFrame {
               frame.bodyBytes, limits.maxBodyBytes()));
     }
     frame.split(requests, valid, shardOfValid, quotas, layout.count());
-    if (frame.rejected > 0) {
+    if (frame.rejected.count() > 0) {
       // Bodies refer to the received bytes, of which the shards count only the accepted part.
       frame.parts.forEach(part -> part.messages.replaceAll(NewMessage::withCopiedBody));
     }
     return frame;
   }
 
-  private void reject(int position, BrokerException cause) {
-    errors[position] =
-        ++rejected <= MAX_DETAILED_ERRORS
-            ? ErrorStatus.of(cause)
-            : briefErrors.computeIfAbsent(cause.reason(), PublishFrame::briefError);
-  }
-
-  private static ErrorStatus briefError(Reason reason) {
-    return ErrorStatus.of(
-        new BrokerException(
-            reason, "details are omitted after " + MAX_DETAILED_ERRORS + " errors"));
+  boolean isMostlyRejected() {
+    return rejected.count() > ids.length / 2;
   }
 
   /** Returns how many bytes of memory the errors of rejected messages use. */
   long errorBytes() {
-    return Math.min(rejected, MAX_DETAILED_ERRORS) * ERROR_BYTES;
+    return rejected.heapBytes();
   }
 
   private void split(
@@ -139,7 +122,7 @@ final class PublishFrame {
       try {
         quotas.store(message.subject(), requests.get(i));
       } catch (BrokerException refusal) {
-        reject(i, refusal);
+        errors[i] = rejected.add(refusal);
         bodyBytes -= message.body().size();
         continue;
       }

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +83,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final Caller caller = Authentication.caller();
     private final EventExecutor loop = loops.current();
     private final MeteredCall meter = MeteredCall.current();
+    private final Executor turns = loops.executorFor(meter.client());
 
     /** Set by the thread that answers a frame, so that many frames need one task on the loop. */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
@@ -162,7 +164,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     /** Called on any thread. */
     private void onAnswered() {
       if (drainScheduled.compareAndSet(false, true)) {
-        loop.execute(this::scheduledDrain);
+        turns.execute(this::scheduledDrain);
       }
     }
 

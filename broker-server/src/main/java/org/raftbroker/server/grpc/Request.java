@@ -10,11 +10,15 @@ import org.jspecify.annotations.Nullable;
 final class Request<T> {
   private static final byte[] RELEASED = {};
 
+  /** Real data rarely compresses better than 20 to 1; gzip reaches 1,000 to 1. */
+  private static final int BOMB_RATIO = 100;
+
   private final RequestDecoder<T> decoder;
   private final boolean isCompressed;
   private final int wireBytes;
   private byte[] frame;
   private long heapBytes = -1;
+  private boolean isCompressionBomb;
   private @Nullable T message;
 
   Request(RequestDecoder<T> decoder, byte[] frame, boolean isCompressed) {
@@ -57,7 +61,14 @@ final class Request<T> {
     return message;
   }
 
+  /** Returns whether inflating the frame has produced implausibly many bytes. */
+  boolean isCompressionBomb() {
+    return isCompressionBomb;
+  }
+
   private byte[] uncompressed() {
-    return isCompressed ? decoder.decompress(frame) : frame;
+    byte[] bytes = isCompressed ? decoder.decompress(frame) : frame;
+    isCompressionBomb = bytes.length / BOMB_RATIO > wireBytes;
+    return bytes;
   }
 }

@@ -72,6 +72,9 @@ final class ScheduledListener<Q> extends SimpleForwardingServerCallListener<Requ
       if (request != null) {
         queuedBytes -= request.wireBytes();
         super.onMessage(request);
+        if (request.isCompressionBomb()) {
+          scheduler.markWasted();
+        }
       }
       if (isHalfClosePending && requests.isEmpty() && !ended) {
         isHalfClosePending = false;

@@ -163,6 +163,8 @@ record UnaryHandler<Q, A>(
       }
       if (permit.acquire()) {
         invoke();
+      } else if (request().isCompressionBomb()) {
+        loops.scheduler().markWasted();
       }
     }
 
@@ -180,6 +182,11 @@ record UnaryHandler<Q, A>(
       if (closed) {
         return;
       }
+      long blockedBytes = reservation == null ? 0 : reservation.bytesBlockedOnConnection();
+      if (reservation != null && blockedBytes > 0) {
+        awaitRoom(reservation, blockedBytes); // instead of reading a message only to drop it
+        return;
+      }
       Q message;
       try {
         caller.requireCredential(); // a client may send its request long after the headers
@@ -189,6 +196,9 @@ record UnaryHandler<Q, A>(
         return;
       }
       meter.setRetained(request().heapBytes());
+      if (request().isCompressionBomb()) {
+        loops.scheduler().markWasted();
+      }
       CompletableFuture<A> future;
       try {
         future = method.call(caller, message);
@@ -219,6 +229,14 @@ record UnaryHandler<Q, A>(
       markClosed();
     }
 
+    private void awaitRoom(ResponseBudget.Reservation room, long bytes) {
+      releasePermit();
+      room.await(
+          bytes,
+          () -> resume(this::admit),
+          stalled -> loop.execute(() -> close(ErrorStatus.of(stalled))));
+    }
+
     private void releasePermit() {
       isRunning = false;
       if (permit != null) {
@@ -235,14 +253,7 @@ record UnaryHandler<Q, A>(
         // The reading thread drops the response, so memory holds at most one such response per
         // thread.
         int size = encoded.size();
-        loop.execute(
-            () -> {
-              releasePermit();
-              reservation.await(
-                  size,
-                  () -> resume(this::admit),
-                  stalled -> loop.execute(() -> close(ErrorStatus.of(stalled))));
-            });
+        loop.execute(() -> awaitRoom(reservation, size));
         return;
       }
       this.answer = answer;

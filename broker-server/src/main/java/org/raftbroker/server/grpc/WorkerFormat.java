@@ -7,7 +7,6 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.Lease;
-import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.SettleStatus;
@@ -121,29 +120,24 @@ final class WorkerFormat {
     return lease;
   }
 
-  /** Returns the result of a settlement, and reports a refusal to the observer. */
-  static SettleResult result(
-      Lease lease, SettleStatus status, RequestObserver observer, String method) {
-    SettleResult.Builder result =
-        SettleResult.newBuilder().setToken(lease.getToken()).setId(lease.getId());
-    if (status != SettleStatus.SETTLED) {
-      String which =
-          "attempt %s of message %s of \"%s\""
-              .formatted(lease.getAttempt(), lease.getId(), lease.getSubject());
-      ErrorStatus error =
-          ErrorStatus.of(
-              status == SettleStatus.OUT_OF_ORDER
-                  ? new BrokerException(
-                      Reason.SETTLED_OUT_OF_ORDER,
-                      which + " is not the first of its batch; settle the earlier ones before it")
-                  : new BrokerException(
-                      Reason.LEASE_LOST,
-                      "the lease for "
-                          + which
-                          + " has expired or was settled before; extend leases in time, or give the group a longer one"));
-      observer.onError(method, error.code(), error.reason());
-      result.setError(error.proto());
-    }
-    return result.build();
+  /** Returns the error for a settlement that the leader has rejected. */
+  static BrokerException error(Lease lease, SettleStatus status) {
+    String which =
+        "attempt "
+            + lease.getAttempt()
+            + " of message "
+            + lease.getId()
+            + " of \""
+            + lease.getSubject()
+            + "\"";
+    return status == SettleStatus.OUT_OF_ORDER
+        ? new BrokerException(
+            Reason.SETTLED_OUT_OF_ORDER,
+            which + " is not the first of its batch; settle the earlier ones before it")
+        : new BrokerException(
+            Reason.LEASE_LOST,
+            "the lease for "
+                + which
+                + " has expired or was settled before; extend leases in time, or give the group a longer one");
   }
 }

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -39,6 +40,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
   private static final Logger log = LoggerFactory.getLogger(CallBudget.class);
 
   private static final long WARNING_PERIOD_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final int SHED_FRACTION = 32;
 
   private final long maxBytes = Runtime.getRuntime().maxMemory() / 4;
 
@@ -47,6 +49,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   private final Map<Ends, MeteredConnection> connections = new ConcurrentHashMap<>();
   private final AtomicLong bytes = new AtomicLong();
+  private final AtomicBoolean isHandedOff = new AtomicBoolean();
   private volatile long nextWarningNanos = System.nanoTime();
 
   private final EventLoops loops;
@@ -132,7 +135,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
 
   /** Frees memory if the limit is exceeded. On an event loop, but not inside a handler's call. */
   void enforce() {
-    while (isExceeded()) {
+    while (isExceeded() && (!isHandedOff.get() || bytes.get() > urgentBytes)) {
       List<Share> all =
           connections.values().stream()
               .flatMap(MeteredConnection::shares)
@@ -141,21 +144,46 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
       // The second grouping tells the addresses of unauthenticated clients apart.
       List<Share> greediest =
           largestGroup(largestGroup(all, Share::client), Share::connectionOwner);
-      if (greediest.isEmpty() || !isExceeded()) {
+      if (greediest.isEmpty()) {
         return;
       }
-      Share next = Collections.max(greediest, Comparator.comparingLong(Share::rank));
-      warn(next);
-      if (!next.isOnThisLoop()) {
-        next.enforceOnItsLoop();
-        List<Share> local =
-            largestGroup(all.stream().filter(Share::isOnThisLoop).toList(), Share::client);
-        if (bytes.get() <= urgentBytes || sum(local) < maxBytes / 4) {
+      Share first = Collections.max(greediest, Comparator.comparingLong(Share::rank));
+      warn(first);
+      if (!first.isOnThisLoop()) {
+        handOff(first);
+        greediest = largestGroup(all.stream().filter(Share::isOnThisLoop).toList(), Share::client);
+        if (bytes.get() <= urgentBytes || sum(greediest) < maxBytes / 4) {
           return;
         }
-        next = Collections.max(local, Comparator.comparingLong(Share::rank));
       }
-      next.shed();
+      shed(greediest);
+    }
+  }
+
+  private void handOff(Share share) {
+    if (isHandedOff.compareAndSet(false, true)) {
+      share
+          .loop()
+          .execute(
+              () -> {
+                isHandedOff.set(false);
+                enforce();
+              });
+    }
+  }
+
+  /** Sheds this loop's shares by rank, until enough is free to make the search for them rare. */
+  private void shed(List<Share> shares) {
+    long target = bytes.get() - sum(shares) / SHED_FRACTION;
+    for (Share share :
+        shares.stream()
+            .filter(Share::isOnThisLoop)
+            .sorted(Comparator.comparingLong(Share::rank).reversed())
+            .toList()) {
+      share.shed();
+      if (bytes.get() <= target) {
+        return;
+      }
     }
   }
 

@@ -9,6 +9,7 @@ import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
+import io.netty.channel.ServerChannelRecvByteBufAllocator;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerSocketChannel;
@@ -20,6 +21,7 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.FastThreadLocal;
 import java.time.Duration;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -28,6 +30,12 @@ import java.util.concurrent.TimeUnit;
  * directly on them and must not block.
  */
 public final class EventLoops {
+  /**
+   * Connections accepted per iteration of a loop. With Netty's 16, a flood builds up in the
+   * kernel's FIFO backlog while the loop is busy, and delays every other client's connection.
+   */
+  private static final int MAX_ACCEPTS = 256;
+
   private final EventLoopGroup group;
   private final ChannelFactory<ServerChannel> serverChannel;
   private final Class<? extends Channel> clientChannel;
@@ -68,6 +76,9 @@ public final class EventLoops {
         .channelFactory(
             () -> {
               ServerChannel port = serverChannel.newChannel();
+              port.config()
+                  .setRecvByteBufAllocator(
+                      new ServerChannelRecvByteBufAllocator().maxMessagesPerRead(MAX_ACCEPTS));
               port.pipeline().addLast(ofPort);
               return port;
             })
@@ -89,6 +100,12 @@ public final class EventLoops {
   /** Returns the scheduler of the calling thread's loop. */
   public FairScheduler scheduler() {
     return scheduler.get();
+  }
+
+  /** Returns an executor that runs tasks on the calling thread's loop, in a client's turns. */
+  public Executor executorFor(String client) {
+    EventExecutor loop = current();
+    return task -> loop.execute(() -> scheduler().submit(client, task));
   }
 
   /** Returns any of the loops, for a timer. */

@@ -6,15 +6,17 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.ObjLongConsumer;
 
 /**
  * Shares the CPU time of one event loop among clients, by deficit round robin (Shreedhar and
  * Varghese, 1995). A client's tasks run immediately until it has used its quantum. Further tasks
- * wait for later rounds, and the loop polls its sockets between rounds. The loop never idles while
- * a task waits.
+ * wait for later rounds, and the loop polls its sockets between rounds.
+ *
+ * <p>Useful work may occupy the loop completely. Expensive work that was {@linkplain #markWasted
+ * wasted} may not, because Raft and the garbage collector need the same CPUs.
  *
  * <p>Confined to the event loop.
  */
@@ -22,28 +24,53 @@ public final class FairScheduler {
   /** Short compared to any timeout, and long compared to the overhead of a round. */
   static final long QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  private final Executor nextIteration;
+  /** Ordinary errors take less time than this, and never suspend a client. */
+  private static final long FREE_WASTE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+  /**
+   * A client may waste a twentieth of the loop's time, averaged over {@link #WASTE_WINDOW_NANOS}.
+   */
+  static final int WASTE_FRACTION = 20;
+
+  static final long WASTE_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private final ObjLongConsumer<Runnable> timer;
   private final LongSupplier nanoTime;
   private final Map<Object, Account> accounts = new HashMap<>();
   private long spentInRoundNanos;
   private boolean isRoundScheduled;
+  private boolean isWasted;
 
   private static final class Account {
     final Set<Runnable> waiting = new LinkedHashSet<>();
     long balanceNanos = QUANTUM_NANOS;
+    long wasteRepaidAtNanos;
+    boolean isSuspended;
+
+    Account(long now) {
+      this.wasteRepaidAtNanos = now;
+    }
+
+    boolean mayRun() {
+      return balanceNanos > 0 && !isSuspended;
+    }
+
+    boolean needsRound() {
+      return !isSuspended && (balanceNanos <= 0 || !waiting.isEmpty());
+    }
   }
 
   public FairScheduler(EventExecutor loop) {
     // Unlike execute, schedule lets the loop poll its sockets first.
     this(
-        round -> {
-          var unused = loop.schedule(round, 0, TimeUnit.NANOSECONDS);
+        (task, nanos) -> {
+          var unused = loop.schedule(task, nanos, TimeUnit.NANOSECONDS);
         },
         System::nanoTime);
   }
 
-  FairScheduler(Executor nextIteration, LongSupplier nanoTime) {
-    this.nextIteration = nextIteration;
+  FairScheduler(ObjLongConsumer<Runnable> timer, LongSupplier nanoTime) {
+    this.timer = timer;
     this.nanoTime = nanoTime;
   }
 
@@ -51,8 +78,8 @@ public final class FairScheduler {
    * Runs a task now or in the client's next turn. A task that is already waiting keeps its place.
    */
   public void submit(Object client, Runnable task) {
-    Account account = accounts.computeIfAbsent(client, key -> new Account());
-    if (account.balanceNanos > 0 && account.waiting.isEmpty()) {
+    Account account = accounts.computeIfAbsent(client, key -> new Account(nanoTime.getAsLong()));
+    if (account.mayRun() && account.waiting.isEmpty()) {
       run(account, task);
     } else {
       account.waiting.add(task);
@@ -68,12 +95,22 @@ public final class FairScheduler {
     }
   }
 
+  /** Reports that the running task, if any, did no useful work. */
+  public void markWasted() {
+    isWasted = true;
+  }
+
   private void run(Account account, Runnable task) {
+    isWasted = false;
     long start = nanoTime.getAsLong();
     try {
       task.run();
     } finally {
       long spent = nanoTime.getAsLong() - start;
+      if (isWasted && spent > FREE_WASTE_NANOS) {
+        chargeWaste(account, spent - FREE_WASTE_NANOS, start + spent);
+      }
+      isWasted = false; // an enclosing task belongs to another account
       account.balanceNanos -= spent;
       spentInRoundNanos += spent;
       if (spentInRoundNanos >= QUANTUM_NANOS) {
@@ -82,10 +119,27 @@ public final class FairScheduler {
     }
   }
 
+  private void chargeWaste(Account account, long wasted, long now) {
+    // The cap keeps one task that met a garbage collection pause from suspending its client.
+    long debt =
+        Math.max(0, account.wasteRepaidAtNanos - now)
+            + Math.min(wasted * WASTE_FRACTION, WASTE_WINDOW_NANOS);
+    account.wasteRepaidAtNanos = now + debt;
+    if (debt > WASTE_WINDOW_NANOS) {
+      account.isSuspended = true;
+      timer.accept(
+          () -> {
+            account.isSuspended = false;
+            scheduleRound();
+          },
+          debt - WASTE_WINDOW_NANOS);
+    }
+  }
+
   private void scheduleRound() {
     if (!isRoundScheduled) {
       isRoundScheduled = true;
-      nextIteration.execute(this::runRound);
+      timer.accept(this::runRound, 0);
     }
   }
 
@@ -95,15 +149,22 @@ public final class FairScheduler {
     try {
       for (Account account : List.copyOf(accounts.values())) {
         account.balanceNanos = Math.min(QUANTUM_NANOS, account.balanceNanos + QUANTUM_NANOS);
-        while (account.balanceNanos > 0 && !account.waiting.isEmpty()) {
+        while (account.mayRun() && !account.waiting.isEmpty()) {
           Runnable next = account.waiting.iterator().next();
           account.waiting.remove(next);
           run(account, next);
         }
       }
     } finally {
-      accounts.values().removeIf(account -> account.balanceNanos > 0 && account.waiting.isEmpty());
-      if (!accounts.isEmpty()) {
+      long now = nanoTime.getAsLong();
+      accounts
+          .values()
+          .removeIf(
+              account ->
+                  account.mayRun()
+                      && account.waiting.isEmpty()
+                      && account.wasteRepaidAtNanos - now <= 0);
+      if (accounts.values().stream().anyMatch(Account::needsRound)) {
         scheduleRound();
       }
     }

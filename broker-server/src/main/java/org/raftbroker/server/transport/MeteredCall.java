@@ -78,10 +78,10 @@ public final class MeteredCall {
     chargeTo(client);
   }
 
-  /** Charges the call to a node or a proxy, which is trusted to read its responses. */
-  public void chargeToIntermediary(String name) {
-    connection.markShared();
-    chargeTo(name);
+  /** Charges the call to another node, which is trusted to read its responses. */
+  public void chargeToPeer(String id) {
+    connection.markPeer();
+    chargeTo("peer:" + id);
   }
 
   private void chargeTo(String client) {

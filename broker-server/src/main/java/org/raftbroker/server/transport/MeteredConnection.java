@@ -97,6 +97,14 @@ final class MeteredConnection extends ChannelDuplexHandler {
     isShared = true;
   }
 
+  /**
+   * Exempts another node's connection, which carries the traffic of all clients, from throttling.
+   */
+  void markPeer() {
+    markShared();
+    channel.pipeline().get(ReadThrottle.class).disable();
+  }
+
   /** Returns the call whose headers are being read. */
   MeteredCall newestCall() {
     return Objects.requireNonNull(callByStream.get(newestStream));
@@ -236,6 +244,10 @@ final class MeteredConnection extends ChannelDuplexHandler {
       return owner == unauthenticated ? -acceptedNanos : bytes;
     }
 
+    EventExecutor loop() {
+      return channel.eventLoop();
+    }
+
     boolean isOnThisLoop() {
       return loop().inEventLoop();
     }
@@ -253,7 +265,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
       }
     }
 
-    void enforceOnItsLoop() {
+    private void enforceOnItsLoop() {
       if (budget.isExceeded() && enforcing.compareAndSet(false, true)) {
         loop()
             .execute(

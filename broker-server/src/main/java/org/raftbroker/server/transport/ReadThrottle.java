@@ -21,6 +21,7 @@ public final class ReadThrottle extends ChannelDuplexHandler {
   private final FairScheduler scheduler;
   private final Queue<ByteBuf> input = new ArrayDeque<>(1);
   private Runnable cancel = () -> {};
+  private boolean isDisabled;
   private boolean isPaused;
   private boolean wasAutoRead;
   private boolean isReadRequested;
@@ -29,8 +30,16 @@ public final class ReadThrottle extends ChannelDuplexHandler {
     this.scheduler = scheduler;
   }
 
+  void disable() {
+    isDisabled = true;
+  }
+
   @Override
   public void channelRead(ChannelHandlerContext context, Object data) {
+    if (isDisabled && !isPaused) {
+      context.fireChannelRead(data);
+      return;
+    }
     input.add((ByteBuf) data);
     if (!isPaused) {
       submit(context);

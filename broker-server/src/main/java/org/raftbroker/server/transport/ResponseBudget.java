@@ -54,6 +54,7 @@ public final class ResponseBudget {
   static final class Flow {
     private final String client;
     private long bytes;
+    private volatile @Nullable Reservation lastBlockedFetch;
     private long lastReadNanos = System.nanoTime();
 
     Flow(String client) {
@@ -167,7 +168,23 @@ public final class ResponseBudget {
         long capacity, Runnable onGranted, @Nullable Consumer<BrokerException> onStalled) {
       synchronized (ResponseBudget.this) {
         waiters.put(this, new Waiter(capacity, System.nanoTime(), onGranted, onStalled));
+        if (onStalled != null) {
+          flow.lastBlockedFetch = this;
+        }
         schedulePoll();
+      }
+    }
+
+    /**
+     * Returns the size of an earlier fetch that waits on this connection, if this one has no room.
+     */
+    public long bytesBlockedOnConnection() {
+      if (reserved > 0 || flow.lastBlockedFetch == null) {
+        return 0;
+      }
+      synchronized (ResponseBudget.this) {
+        Waiter earlier = waiters.get(flow.lastBlockedFetch);
+        return earlier == null ? 0 : earlier.bytes;
       }
     }
 

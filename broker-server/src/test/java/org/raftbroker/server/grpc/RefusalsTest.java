@@ -14,6 +14,7 @@ import io.grpc.Status.Code;
 import io.grpc.stub.ClientCalls;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -287,6 +288,21 @@ final class RefusalsTest {
 
     assertThat(refusal.code()).isEqualTo(Code.RESOURCE_EXHAUSTED);
     assertThat(refusal.reason()).isEqualTo("BODY_TOO_LARGE");
+  }
+
+  @Test
+  void onlyTheFirstErrorsOfABatchHaveDetails() {
+    var batch =
+        PublishBatchRequest.newBuilder()
+            .addAllMessages(Collections.nCopies(BatchErrors.MAX_DETAILED + 1, publish("")))
+            .addMessages(publish("after.errors"));
+
+    var results = node.broker().publishBatch(batch.build()).getResultsList();
+
+    assertThat(results.get(0).getError().getMessage()).contains("subject");
+    assertThat(results.get(BatchErrors.MAX_DETAILED).getError().toString())
+        .contains("omitted", "SUBJECT_INVALID");
+    assertThat(results.get(BatchErrors.MAX_DETAILED + 1).getId()).isEqualTo(1);
   }
 
   @Test

@@ -13,7 +13,15 @@ final class FairSchedulerTest {
   private final Queue<Runnable> rounds = new ArrayDeque<>();
   private final List<String> ran = new ArrayList<>();
   private long now;
-  private final FairScheduler scheduler = new FairScheduler(rounds::add, () -> now);
+  private final FairScheduler scheduler =
+      new FairScheduler(
+          (task, nanos) ->
+              rounds.add(
+                  () -> {
+                    now += nanos;
+                    task.run();
+                  }),
+          () -> now);
 
   @Test
   void aClientInDebtDoesNotDelayOthers() {
@@ -52,6 +60,26 @@ final class FairSchedulerTest {
 
     assertThat(ran).containsExactly("a", "b", "d");
     assertThat(rounds).isEmpty();
+  }
+
+  @Test
+  void wastedWorkGetsOnlyAFractionOfTheTime() {
+    Runnable work = task("invalid", 20);
+    for (int i = 0; i < 100; i++) {
+      scheduler.submit(
+          "hostile",
+          () -> {
+            work.run();
+            scheduler.markWasted();
+          });
+    }
+
+    while (!rounds.isEmpty()) {
+      rounds.remove().run();
+    }
+
+    assertThat(ran).hasSize(100);
+    assertThat(now / (100 * 20 * FairScheduler.QUANTUM_NANOS)).isBetween(18L, 21L);
   }
 
   private Runnable task(String name, int quanta) {

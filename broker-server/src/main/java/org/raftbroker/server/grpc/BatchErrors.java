@@ -1,0 +1,41 @@
+package org.raftbroker.server.grpc;
+
+import java.util.HashMap;
+import java.util.Map;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+
+/**
+ * Converts the errors of one request's elements. An error is far larger than the element that
+ * causes it, so only the first ones have details, and the others share one status per reason. Not
+ * thread-safe.
+ */
+final class BatchErrors {
+  /** The client libraries send no larger frames, so they always get details. */
+  static final int MAX_DETAILED = 1000;
+
+  /** An estimate for an error with its text and details. */
+  private static final long ERROR_BYTES = 1024;
+
+  private final Map<Reason, ErrorStatus> brief = new HashMap<>();
+  private int count;
+
+  ErrorStatus add(BrokerException cause) {
+    return ++count <= MAX_DETAILED
+        ? ErrorStatus.of(cause)
+        : brief.computeIfAbsent(
+            cause.reason(),
+            reason ->
+                ErrorStatus.of(
+                    new BrokerException(
+                        reason, "details are omitted after " + MAX_DETAILED + " errors")));
+  }
+
+  int count() {
+    return count;
+  }
+
+  long heapBytes() {
+    return Math.min(count, MAX_DETAILED) * ERROR_BYTES;
+  }
+}
