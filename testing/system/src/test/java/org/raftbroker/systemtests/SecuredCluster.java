@@ -33,6 +33,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +45,7 @@ import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.cluster.NodePlace;
 
 /**
  * Three nodes with the certificates of {@code brokerctl certs} and two issuers of tokens, and their
@@ -60,6 +62,11 @@ final class SecuredCluster implements AutoCloseable {
   private final List<NodeClient> clients = new ArrayList<>();
 
   SecuredCluster(Path directory, String name) throws IOException, JOSEException {
+    this(directory, name, UnaryOperator.identity());
+  }
+
+  SecuredCluster(Path directory, String name, UnaryOperator<NodePlace> change)
+      throws IOException, JOSEException {
     certs = directory.resolve("certs");
     kubernetes = new KubernetesApi(directory.resolve("kubernetes"));
     renew();
@@ -85,6 +92,7 @@ final class SecuredCluster implements AutoCloseable {
             ClusterSpec.DEFAULT,
             directory,
             TestLogs.directory(name),
+            change,
             n ->
                 settings.formatted(
                     directory, n, sso.url(), KubernetesApi.ISSUER, kubernetes.url()));

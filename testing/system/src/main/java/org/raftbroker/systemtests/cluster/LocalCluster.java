@@ -117,12 +117,22 @@ public final class LocalCluster implements AutoCloseable {
    */
   public static LocalCluster startEach(
       ClusterSpec spec, Path directory, Path logs, IntFunction<String> settings) {
+    return startEach(spec, directory, logs, UnaryOperator.identity(), settings);
+  }
+
+  /** Like {@link #startEach(ClusterSpec, Path, Path, IntFunction)}, with a change to each place. */
+  public static LocalCluster startEach(
+      ClusterSpec spec,
+      Path directory,
+      Path logs,
+      UnaryOperator<NodePlace> change,
+      IntFunction<String> settings) {
     PortBlock ports = PortBlock.reserve();
     return started(
         new LocalCluster(
             spec,
             ports,
-            localPlaces(spec, ports, directory),
+            localPlaces(spec, ports, directory).stream().map(change).toList(),
             directory,
             logs,
             n -> spec.settings() + settings.apply(n)));

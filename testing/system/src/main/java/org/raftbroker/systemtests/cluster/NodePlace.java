@@ -61,6 +61,23 @@ public record NodePlace(
         id, host, clientHost, grpcPort, raftPort, httpPort, gossipPort, other, commandPrefix);
   }
 
+  /**
+   * Returns the same place for a process in a session of its own. Linux then divides the CPUs among
+   * the nodes as it does among containers, instead of among all their threads (autogroups).
+   */
+  public NodePlace withOwnCpuShare() {
+    return new NodePlace(
+        id,
+        host,
+        clientHost,
+        grpcPort,
+        raftPort,
+        httpPort,
+        gossipPort,
+        dataDirectory,
+        List.of("setsid"));
+  }
+
   /** Returns the same place for a process that may open at most so many files. */
   public NodePlace withFiles(int maxFiles) {
     List<String> limited =
