@@ -149,7 +149,7 @@ public final class BrokerService {
     PublishFrame frame =
         PublishFrame.of(
             requests, request -> checked(caller, request), quotas, shards, limits, tracer);
-    if (frame.isMostlyRejected()) {
+    if (frame.hasManyErrors()) {
       loops.scheduler().markWasted();
     }
     return frame;

@@ -97,8 +97,8 @@ final class PublishFrame {
     return frame;
   }
 
-  boolean isMostlyRejected() {
-    return rejected.count() > ids.length / 2;
+  boolean hasManyErrors() {
+    return rejected.count() > BatchErrors.MAX_DETAILED;
   }
 
   /** Returns how many bytes of memory the errors of rejected messages use. */

@@ -13,6 +13,8 @@ final class Request<T> {
   /** Real data rarely compresses better than 20 to 1; gzip reaches 1,000 to 1. */
   private static final int BOMB_RATIO = 100;
 
+  private static final int MAX_CHEAP_BYTES = 16 << 10;
+
   private final RequestDecoder<T> decoder;
   private final boolean isCompressed;
   private final int wireBytes;
@@ -26,6 +28,11 @@ final class Request<T> {
     this.frame = frame;
     this.wireBytes = frame.length;
     this.isCompressed = isCompressed;
+  }
+
+  /** Returns whether decoding can take milliseconds. */
+  boolean mayBeExpensive() {
+    return isCompressed || wireBytes > MAX_CHEAP_BYTES;
   }
 
   int wireBytes() {

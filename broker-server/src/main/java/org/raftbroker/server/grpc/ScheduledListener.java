@@ -1,11 +1,14 @@
 package org.raftbroker.server.grpc;
 
 import io.grpc.Context;
-import io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
+import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
+import io.grpc.ForwardingServerCallListener;
+import io.grpc.Metadata;
 import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.Status;
 import java.util.ArrayDeque;
 import java.util.Queue;
-import java.util.function.Consumer;
 import org.raftbroker.server.transport.FairScheduler;
 import org.raftbroker.server.transport.MeteredCall;
 
@@ -14,32 +17,54 @@ import org.raftbroker.server.transport.MeteredCall;
  * compressed bytes can cost many milliseconds, and behind a proxy the connection does not identify
  * their sender. Confined to the call's event loop.
  */
-final class ScheduledListener<Q> extends SimpleForwardingServerCallListener<Request<Q>>
+final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>>
     implements Runnable {
   private final FairScheduler scheduler;
-  private final Consumer<RuntimeException> onFailure;
+  private final RequestObserver observer;
+  private final ServerCall<?, ?> call;
+  private final ServerCall.Listener<Request<Q>> handler;
   private final Context context = Context.current();
   private final MeteredCall meter = MeteredCall.current();
   private final Queue<Request<Q>> requests = new ArrayDeque<>(1);
   private long queuedBytes;
+  private boolean isExpensive;
   private boolean isHalfClosePending;
   private boolean isSubmitting;
   private boolean isWaiting;
   private boolean ended;
 
-  /** Creates the listener. {@code onFailure} must close the call when the handler has thrown. */
-  ScheduledListener(
-      ServerCall.Listener<Request<Q>> handler,
+  /** Starts a call of a method. */
+  <A> ScheduledListener(
+      ServerCallHandler<Request<Q>, A> method,
+      ServerCall<Request<Q>, A> call,
+      Metadata headers,
       FairScheduler scheduler,
-      Consumer<RuntimeException> onFailure) {
-    super(handler);
+      RequestObserver observer) {
+    var watched =
+        new SimpleForwardingServerCall<Request<Q>, A>(call) {
+          @Override
+          public void close(Status status, Metadata trailers) {
+            if (isExpensive && !status.isOk()) {
+              scheduler.markWasted();
+            }
+            super.close(status, trailers);
+          }
+        };
     this.scheduler = scheduler;
-    this.onFailure = onFailure;
+    this.observer = observer;
+    this.call = watched;
+    this.handler = method.startCall(watched, headers);
+  }
+
+  @Override
+  protected ServerCall.Listener<Request<Q>> delegate() {
+    return handler;
   }
 
   @Override
   public void onMessage(Request<Q> request) {
     requests.add(request);
+    isExpensive = request.mayBeExpensive();
     queuedBytes += request.wireBytes();
     submit();
   }
@@ -82,7 +107,7 @@ final class ScheduledListener<Q> extends SimpleForwardingServerCallListener<Requ
       }
     } catch (RuntimeException e) {
       end();
-      onFailure.accept(e);
+      ErrorStatus.of(e).end(call, observer);
     } finally {
       context.detach(previous);
     }

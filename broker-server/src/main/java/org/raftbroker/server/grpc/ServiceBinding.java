@@ -1,20 +1,15 @@
 package org.raftbroker.server.grpc;
 
 import com.google.protobuf.Message;
-import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
-import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.server.grpc.UnaryHandler.Kind;
 import org.raftbroker.server.transport.EventLoops;
-import org.raftbroker.server.transport.FairScheduler;
 
 /**
  * Binds handlers to the methods of a generated service and replaces the generated marshallers.
@@ -111,27 +106,11 @@ final class ServiceBinding {
   private <Q, A> ServiceBinding bind(
       MethodDescriptor<Request<Q>, A> method, ServerCallHandler<Request<Q>, A> handler) {
     methods.add(
-        ServerMethodDefinition.create(method, (call, headers) -> start(handler, call, headers)));
+        ServerMethodDefinition.create(
+            method,
+            (call, headers) ->
+                new ScheduledListener<>(handler, call, headers, loops.scheduler(), observer)));
     return this;
-  }
-
-  private <Q, A> ServerCall.Listener<Request<Q>> start(
-      ServerCallHandler<Request<Q>, A> handler, ServerCall<Request<Q>, A> call, Metadata headers) {
-    FairScheduler scheduler = loops.scheduler();
-    var watched =
-        new SimpleForwardingServerCall<Request<Q>, A>(call) {
-          @Override
-          public void close(Status status, Metadata trailers) {
-            if (!status.isOk()) {
-              scheduler.markWasted();
-            }
-            super.close(status, trailers);
-          }
-        };
-    return new ScheduledListener<>(
-        handler.startCall(watched, headers),
-        scheduler,
-        failure -> ErrorStatus.of(failure).end(watched, observer));
   }
 
   private <Q> RequestMarshaller<Q> requests(MethodDescriptor<Q, ?> method) {
