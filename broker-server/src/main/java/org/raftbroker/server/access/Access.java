@@ -26,7 +26,7 @@ public final class Access {
 
   final boolean isSecured;
   private final Tokens tokens;
-  private final AuditLog audit = new AuditLog(System::nanoTime);
+  private final AuditLog audit = new AuditLog();
 
   /** Creates the access of a node. Unless it is secured, every caller may do everything. */
   public Access(boolean isSecured, CurrentPolicy policy, Tokens tokens, InstantSource clock) {

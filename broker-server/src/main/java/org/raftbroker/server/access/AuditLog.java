@@ -1,12 +1,7 @@
 package org.raftbroker.server.access;
 
 import com.google.common.base.Ascii;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.raftbroker.message.BrokerException;
 import org.slf4j.Logger;
@@ -18,21 +13,15 @@ import org.slf4j.LoggerFactory;
  */
 public final class AuditLog {
   private static final Logger log = LoggerFactory.getLogger("audit");
-  private static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(1);
-  static final int MAX_REJECTIONS_PER_WINDOW = 20;
+  private static final int MAX_REJECTIONS_PER_MINUTE = 20;
   private static final int MAX_REJECTED_CHARACTERS = 2_048;
 
-  /** Callers and methods tracked per window and kind of event. All further ones share one limit. */
-  static final int MAX_KEYS = 1_000;
+  private final LogRateLimit samples = new LogRateLimit(1, System::nanoTime);
+  private final LogRateLimit rejections =
+      new LogRateLimit(MAX_REJECTIONS_PER_MINUTE, System::nanoTime);
+  private final LogRateLimit authenticationFailures = new LogRateLimit(1, System::nanoTime);
 
-  private final LongSupplier nanoTime;
-  private final RateLimit samples = new RateLimit(1);
-  private final RateLimit rejections = new RateLimit(MAX_REJECTIONS_PER_WINDOW);
-  private final RateLimit authenticationFailures = new RateLimit(1);
-
-  AuditLog(LongSupplier nanoTime) {
-    this.nanoTime = nanoTime;
-  }
+  AuditLog() {}
 
   /** Logs a successful call. */
   public void succeeded(Caller caller, String method, Supplier<String> request) {
@@ -78,27 +67,5 @@ public final class AuditLog {
         .addKeyValue("request", request)
         .addKeyValue("address", caller.address())
         .log("administrative call");
-  }
-
-  /** A fixed-window limit per key. */
-  private final class RateLimit {
-    private final int maxPerWindow;
-    private final Map<List<String>, Long> counts = new HashMap<>();
-    private long windowStartNanos;
-
-    RateLimit(int maxPerWindow) {
-      this.maxPerWindow = maxPerWindow;
-    }
-
-    synchronized boolean admits(String... parts) {
-      long now = nanoTime.getAsLong();
-      if (counts.isEmpty() || now - windowStartNanos >= WINDOW_NANOS) {
-        counts.clear();
-        windowStartNanos = now;
-      }
-      List<String> key = List.of(parts);
-      boolean isTracked = counts.size() < MAX_KEYS || counts.containsKey(key);
-      return counts.merge(isTracked ? key : List.of(), 1L, Long::sum) <= maxPerWindow;
-    }
   }
 }
