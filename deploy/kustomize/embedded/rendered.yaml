@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: c45f9c2a68699fd527d96733a5b7a4ca5178841262d0ce2f1109c0a3f3a31d99
+        checksum/envoy: 9de3b36aff820d720f7c0965dbb29f3e49f118eb484a0382d8bad4bfe0d698bb
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true

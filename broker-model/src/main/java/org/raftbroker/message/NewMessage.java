@@ -77,6 +77,18 @@ public record NewMessage(
         deliverAfterMillis);
   }
 
+  /** Returns this message without its body, headers and idempotency key. */
+  public NewMessage withoutContent() {
+    return new NewMessage(
+        subject,
+        ByteString.EMPTY,
+        expirationSeconds,
+        Map.of(),
+        null,
+        expectedLastId,
+        deliverAfterMillis);
+  }
+
   /** A publisher's own name for a publish; a repeat within the window is recognised. */
   public record Idempotency(String key, int windowSeconds) {}
 }

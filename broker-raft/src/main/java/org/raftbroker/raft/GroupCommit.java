@@ -164,7 +164,7 @@ final class GroupCommit {
   private long inFlightBytes() {
     long bytes = 0;
     for (Flight flight : flights) {
-      bytes += flight.batch.bytes;
+      bytes += flight.batch.selection.bytes;
     }
     return bytes;
   }
@@ -176,7 +176,10 @@ final class GroupCommit {
     }
     long limit = Math.min(config.maxPendingBytes(), diskPendingBytes.applyAsLong(range.modulus()));
     long pendingBytes = queue.bytes() + inFlightBytes();
-    if (pendingBytes > 0 && !queue.admits(first, inFlightBytes() + bytes, limit)) {
+    boolean isNearLimit = pendingBytes > 0 && 2 * pendingBytes + bytes > limit;
+    if (isNearLimit
+        && !queue.admits(
+            first, bytes, flights.stream().map(flight -> flight.batch.selection).toList(), limit)) {
       return new BrokerException(
           Reason.TOO_MANY_PENDING,
           String.format(
@@ -282,7 +285,7 @@ final class GroupCommit {
     Flight last;
     do {
       last = flights.removeLast();
-      enqueue(last.batch.requests, true);
+      enqueue(last.batch.selection.requests, true);
     } while (last != rejected);
     origin = newOrigin();
     nextSequence = 1;
@@ -320,7 +323,7 @@ final class GroupCommit {
    */
   private boolean mayFillAnotherFlight() {
     return queue.bytes() >= config.maxBatchBytes()
-        && !flights.getLast().batch.isCostly
+        && !flights.getLast().batch.selection.isCostly
         && flights.size() < MAX_FULL_IN_FLIGHT
         && inFlightBytes() < (long) MAX_FULL_IN_FLIGHT * config.maxBatchBytes();
   }
@@ -349,11 +352,7 @@ final class GroupCommit {
           case 1 -> commands.get(0);
           default -> new CommandBatch(commands);
         };
-    return new Batch(
-        new Submission(origin, nextSequence++, command),
-        selection.requests,
-        selection.bytes,
-        selection.isCostly);
+    return new Batch(new Submission(origin, nextSequence++, command), selection);
   }
 
   /** Sends a flight if the leader is known; otherwise schedules a retry. */
@@ -432,7 +431,7 @@ final class GroupCommit {
           done = giveUpFlights();
         } else {
           requeue(flight);
-          queue.shrinkBatches(flight.batch.requests);
+          queue.shrinkBatches(flight.batch.selection.requests);
         }
         attempts = sendWhatMayGo();
       } else {
@@ -493,7 +492,8 @@ final class GroupCommit {
       reason = leaderless ? leaderless() : timedOut();
       // A request that has waited long in its tenant's lane must not fail the rest of its flight.
       Predicate<Request> isOverdue = request -> leaderless || request.deadlineNanos() - now <= 0;
-      flights.forEach(one -> one.batch.requests.stream().filter(isOverdue).forEach(refused::add));
+      flights.forEach(
+          one -> one.batch.selection.requests.stream().filter(isOverdue).forEach(refused::add));
       Flight oldest = flights.peek();
       if (oldest != null
           && (leaderless || now - oldest.startNanos >= config.commitTimeout().toNanos())) {
@@ -548,18 +548,18 @@ final class GroupCommit {
     synchronized (this) {
       closed = true;
       queue.forEach(request -> left.add(request.outcome()));
-      flights.forEach(flight -> flight.batch.requests.forEach(r -> left.add(r.outcome())));
+      flights.forEach(
+          flight -> flight.batch.selection.requests.forEach(r -> left.add(r.outcome())));
     }
     return CompletableFuture.allOf(left.toArray(CompletableFuture[]::new))
         .handle((done, failure) -> null);
   }
 
   /** Requests that share a submission. */
-  private record Batch(Submission submission, List<Request> requests, int bytes, boolean isCostly) {
-
+  private record Batch(Submission submission, RequestQueue.Selection selection) {
     void answer(@Nullable Outcome outcome, @Nullable BrokerException failure) {
       int from = 0;
-      for (Request request : requests) {
+      for (Request request : selection.requests) {
         if (outcome == null) {
           request.outcome().completeExceptionally(failure);
         } else {

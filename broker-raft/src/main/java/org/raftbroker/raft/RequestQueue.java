@@ -2,7 +2,9 @@ package org.raftbroker.raft;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +48,7 @@ final class RequestQueue {
   final class Selection {
     final List<Request> requests = new ArrayList<>();
     int bytes;
+    private final Map<String, Long> bytesByTenant = new HashMap<>();
 
     /** Whether its apply cost, rather than its size, has filled it. */
     boolean isCostly;
@@ -118,17 +121,29 @@ final class RequestQueue {
    * Returns whether a request's tenant may add bytes. Its own backlog counts twice, so it always
    * leaves room for other tenants (Choudhury and Hahne, Dynamic Queue Length Thresholds, 1998).
    *
-   * @param otherBytes the bytes to add, and those in flight
+   * @param inFlight the selections that have been sent but not applied
    */
-  boolean admits(Request request, long otherBytes, long limit) {
+  boolean admits(Request request, long moreBytes, Collection<Selection> inFlight, long limit) {
+    long inFlightBytes = inFlight.stream().mapToLong(sent -> sent.bytes).sum();
     if (tenants.isEmpty()) {
-      return bytes + otherBytes <= limit;
+      return bytes + inFlightBytes + moreBytes <= limit;
     }
-    Lane own = lanes.get(request.tenant(tenants));
-    long room = limit - otherBytes - (own == null ? 0 : own.bytes);
-    // An idle shard accepts a request of any size, which must not lock other tenants out.
-    return bytes <= room
-        || lanes.values().stream().mapToLong(lane -> Math.min(lane.bytes, limit / 2)).sum() <= room;
+    String tenant = request.tenant(tenants);
+    Lane lane = lanes.get(tenant);
+    long room = limit - moreBytes - (lane == null ? 0 : lane.bytes);
+    if (bytes + inFlightBytes <= room) {
+      return true;
+    }
+    Map<String, Long> pending = new HashMap<>();
+    lanes.forEach((name, queued) -> pending.put(name, queued.bytes));
+    inFlight.forEach(
+        flight ->
+            flight.bytesByTenant.forEach((name, sent) -> pending.merge(name, sent, Long::sum)));
+    // A tenant's first request may have any size, which must not lock other tenants out.
+    long own = Objects.requireNonNullElse(pending.remove(tenant), 0L);
+    long others =
+        pending.values().stream().mapToLong(each -> Math.min(each, (limit + 1) / 2)).sum();
+    return own == 0 ? others < limit : own + others <= room;
   }
 
   void add(List<Request> requests, boolean inFront) {
@@ -172,7 +187,9 @@ final class RequestQueue {
       Lane lane = Objects.requireNonNull(lanes.get(tenant));
       boolean isFirst = selection.requests.isEmpty();
       if (isFirst || lane.maxBatchSize == UNLIMITED) {
+        long before = selection.bytes;
         selection.fillFrom(lane);
+        selection.bytesByTenant.put(tenant, selection.bytes - before);
       }
       if (lane.requests.isEmpty()) {
         lanes.remove(tenant);

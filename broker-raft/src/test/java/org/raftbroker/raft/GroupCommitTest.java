@@ -224,6 +224,23 @@ class GroupCommitTest {
     }
   }
 
+  /** Bytes in flight counted against all tenants, so one message could fill the whole limit. */
+  @Test
+  void aLargeMessageInFlightLeavesRoomForOtherTenants() throws Exception {
+    try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+        UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
+      tenants = ACME;
+      log.goDeaf();
+      GroupCommit commit = groupCommit("n1", log, PATIENT);
+
+      var unused = commit.publish(List.of(message("acme.a", 2 << 20)));
+
+      assertRefused(commit.publish(List.of(message("acme.a", 1))), Reason.TOO_MANY_PENDING);
+      assertThat(commit.publish(List.of(message("other", 1)))).isNotDone();
+      assertThat(commit.publish(List.of(message("other", 1)))).isNotDone();
+    }
+  }
+
   @Test
   void keepsASubjectsOrderWhileItsTenantChanges() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);

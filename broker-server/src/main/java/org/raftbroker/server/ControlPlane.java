@@ -96,7 +96,7 @@ final class ControlPlane {
         new UpgradeDriver(
             config.upgrade(),
             editor,
-            keeper::leads,
+            () -> keeper.leads() && clock.isConfirmed(),
             ratis.shards(),
             sharedStorage == null ? level -> {} : sharedStorage::raiseLevel,
             clock);

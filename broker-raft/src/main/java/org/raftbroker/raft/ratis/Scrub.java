@@ -88,7 +88,14 @@ final class Scrub implements AutoCloseable {
         return;
       }
       long bytes = Files.exists(table) ? Files.size(table) : 0;
-      replica.verify(table);
+      try {
+        replica.verify(table);
+      } catch (StoreException e) {
+        if (e.isDamage()) {
+          return; // the scrub has done its job: the replica is quarantined and reports why
+        }
+        throw e;
+      }
       TimeUnit.MILLISECONDS.sleep(bytes * 1_000 / BYTES_PER_SECOND);
     }
   }

@@ -67,7 +67,7 @@ final class Bootstrap {
     SortedSet<String> withData = new TreeSet<>(discovery.withData());
     for (Map.Entry<String, @Nullable BootstrapResponse> entry : answers.entrySet()) {
       BootstrapResponse answer = entry.getValue();
-      if (answer != null && answer.getBootstrapped()) {
+      if (answer != null && indicatesCluster(own, answer)) {
         if (disk.equals(answer.getFirstDisksMap().get(selfId))) {
           return new Begin(new TreeMap<>(answer.getFirstDisksMap()), answer.getRestorePoint());
         }
@@ -104,6 +104,12 @@ final class Bootstrap {
                 "this disk is empty, and while %s%s not answer, this node cannot know whether"
                     + " the cluster is new or it has lost its data",
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
+  }
+
+  /** A node that is joining only because its own member list omits it is no sign of a cluster. */
+  private static boolean indicatesCluster(BootstrapResponse own, BootstrapResponse other) {
+    return other.getBootstrapped()
+        && (!other.getJoining() || other.getFirstMembersList().equals(own.getFirstMembersList()));
   }
 
   /** Returns the settings on which two first members disagree, as text; empty if they agree. */

@@ -180,6 +180,11 @@ public final class ClusterClock implements InstantSource {
     return ClockVote.agree(skew, 0) ? 0 : skew;
   }
 
+  /** Returns false while the node waits after a long downtime, and cannot append to a log. */
+  public boolean isConfirmed() {
+    return known.time.isConfirmed();
+  }
+
   /** Returns whether clients may use this node. A jump of all clocks leaves all nodes ready. */
   public boolean isReady() {
     Known last = known;

@@ -37,6 +37,7 @@ public final class BrokerService {
   private final PeerBroadcast broadcast;
   private final LimitsConfig limits;
   private final Quotas quotas;
+  private final PendingBroadcasts pendingBroadcasts = new PendingBroadcasts();
   private final EventLoops loops;
   private final RequestObserver observer;
   private final MessageTracer tracer;
@@ -95,12 +96,26 @@ public final class BrokerService {
             BrokerGrpc.getSubscribeMethod(),
             streams.bound(
                 new SubscribeHandler(
-                    delivery, broadcast.patterns(), quotas, false, loops, observer, tracer)))
+                    delivery,
+                    broadcast.patterns(),
+                    quotas,
+                    pendingBroadcasts,
+                    false,
+                    loops,
+                    observer,
+                    tracer)))
         .encoded(
             BrokerGrpc.getSubscribeBatchesMethod(),
             streams.bound(
                 new SubscribeHandler(
-                    delivery, broadcast.patterns(), quotas, true, loops, observer, tracer)))
+                    delivery,
+                    broadcast.patterns(),
+                    quotas,
+                    pendingBroadcasts,
+                    true,
+                    loops,
+                    observer,
+                    tracer)))
         .encodedUnary(
             Kind.FETCH,
             BrokerGrpc.getFetchMethod(),

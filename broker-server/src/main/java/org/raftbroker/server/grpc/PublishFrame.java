@@ -1,10 +1,12 @@
 package org.raftbroker.server.grpc;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.quota.Quotas;
 import org.raftbroker.message.BrokerException;
@@ -90,15 +92,16 @@ final class PublishFrame {
               frame.bodyBytes, limits.maxBodyBytes()));
     }
     frame.split(requests, valid, shardOfValid, quotas, layout.count());
-    if (frame.rejected.count() > 0) {
-      // Bodies refer to the received bytes, of which the shards count only the accepted part.
+    if (frame.rejected.count() > 0 || frame.parts.size() > 1) {
+      // Bodies refer to the received bytes, of which each shard counts only its own part.
       frame.parts.forEach(part -> part.messages.replaceAll(NewMessage::withCopiedBody));
     }
     return frame;
   }
 
+  /** Returns whether the effort of decoding and validating the frame was largely in vain. */
   boolean hasManyErrors() {
-    return rejected.count() > BatchErrors.MAX_DETAILED;
+    return parts.isEmpty() || rejected.count() > BatchErrors.MAX_DETAILED;
   }
 
   /** Returns how many bytes of memory the errors of rejected messages use. */
@@ -129,7 +132,7 @@ final class PublishFrame {
       Shard shard = shardOfValid[i];
       Part part = partByShard[shard.number()];
       if (part == null) {
-        part = new Part(shard, valid.length - i);
+        part = new Part(shard, 1 + valid.length / shards);
         partByShard[shard.number()] = part;
         parts.add(part);
       }
@@ -164,8 +167,7 @@ final class PublishFrame {
       var unused =
           future.whenComplete(
               (outcome, failure) -> {
-                part.outcome = outcome;
-                part.failure = failure;
+                part.complete(outcome, failure);
                 if (publish != null) {
                   spans.onAnswered(publish, outcome, failure);
                 }
@@ -226,28 +228,40 @@ final class PublishFrame {
   /** The messages for one shard, and their positions in the frame. */
   private static final class Part {
     private final Shard shard;
-    private final List<NewMessage> messages;
-    private final int[] positions;
+    private List<NewMessage> messages;
+    private int[] positions;
+    private int count;
     private boolean isFollowed;
 
     // Written before unansweredParts is decremented, read after it has reached 0.
     private @Nullable Outcome outcome;
     private @Nullable Throwable failure;
 
-    Part(Shard shard, int atMost) {
+    Part(Shard shard, int expected) {
       this.shard = shard;
-      this.messages = new ArrayList<>(atMost);
-      this.positions = new int[atMost];
+      this.messages = new ArrayList<>(expected);
+      this.positions = new int[expected];
     }
 
     void add(int position, NewMessage message) {
-      positions[messages.size()] = position;
+      if (count == positions.length) {
+        positions = Arrays.copyOf(positions, 2 * count);
+      }
+      positions[count++] = position;
       messages.add(message);
+    }
+
+    /** Records the result, and frees the contents, which the shard's limit no longer covers. */
+    void complete(@Nullable Outcome result, @Nullable Throwable cause) {
+      outcome = result;
+      failure = cause;
+      boolean hasErrors = result != null && IntStream.range(0, count).anyMatch(result::isRefused);
+      messages = hasErrors ? messages.stream().map(NewMessage::withoutContent).toList() : List.of();
     }
 
     void join(long[] ids, @Nullable ErrorStatus[] errors) {
       ErrorStatus all = outcome != null ? null : ErrorStatus.of(failure);
-      for (int i = 0; i < messages.size(); i++) {
+      for (int i = 0; i < count; i++) {
         if (outcome == null) {
           errors[positions[i]] = all;
         } else if (outcome.isRefused(i)) {

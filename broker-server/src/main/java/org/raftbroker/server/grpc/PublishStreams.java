@@ -36,6 +36,9 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
   /** An estimate for the result of one message, which may be an error with its text. */
   private static final long RESULT_BYTES = 512;
 
+  /** What a frame keeps per message until its response is sent. */
+  private static final long SLOT_BYTES = 24;
+
   private final BiFunction<Caller, List<PublishRequest>, PublishFrame> frames;
   private final Leader leader;
   private final LimitsConfig limits;
@@ -211,7 +214,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private void readOn() {
       // The shards limit what waits for them, but not what waits for the client.
       meter.setRetained(
-          errorBytes + (call.isReady() ? 0 : unansweredBytes + unansweredMessages * RESULT_BYTES));
+          errorBytes + unansweredMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
       if (!reading
           && !closed
           && !halfClosed

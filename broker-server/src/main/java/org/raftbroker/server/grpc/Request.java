@@ -1,5 +1,6 @@
 package org.raftbroker.server.grpc;
 
+import com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,11 +65,14 @@ final class Request<T> {
       }
       message = decoder.decode(bytes);
       frame = RELEASED;
+      isCompressionBomb &= ((MessageLite) message).getSerializedSize() < bytes.length / 2;
     }
     return message;
   }
 
-  /** Returns whether inflating the frame has produced implausibly many bytes. */
+  /**
+   * Returns whether inflating the frame has produced implausibly many bytes that no message needed.
+   */
   boolean isCompressionBomb() {
     return isCompressionBomb;
   }

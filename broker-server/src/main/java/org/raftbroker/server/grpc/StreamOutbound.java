@@ -45,6 +45,7 @@ final class StreamOutbound implements Outbound {
   private boolean open;
   private boolean ended;
   private boolean waitsForRoom;
+  private byte @Nullable [] pendingBroadcast;
   private Runnable onRoom = () -> {};
 
   StreamOutbound(ServerCall<?, Encoded> call, SubscribeHandler handler) {
@@ -67,6 +68,7 @@ final class StreamOutbound implements Outbound {
   /** The call is over. Nothing more is sent. */
   void close() {
     open = false;
+    sendPendingBroadcast();
   }
 
   @Override
@@ -99,9 +101,13 @@ final class StreamOutbound implements Outbound {
     if (reservation.tryGrowTo(needed)) {
       return true;
     }
-    waitsForRoom = true;
-    reservation.await(needed, () -> loop.execute(this::onRoom), null);
+    awaitRoom(needed);
     return false;
+  }
+
+  private void awaitRoom(long bytes) {
+    waitsForRoom = true;
+    reservation.await(bytes, () -> loop.execute(this::onRoom), null);
   }
 
   private long unreadBytesAfter(byte[] frame) {
@@ -110,7 +116,19 @@ final class StreamOutbound implements Outbound {
 
   private void onRoom() {
     waitsForRoom = false;
+    sendPendingBroadcast();
     onRoom.run();
+  }
+
+  /** Sends the broadcast that has waited for room, or drops it if the call is over. */
+  private void sendPendingBroadcast() {
+    byte[] frame = pendingBroadcast;
+    if (frame != null) {
+      pendingBroadcast = null;
+      handler.broadcasts().release(meter.client(), frame);
+      send(frame);
+      flush();
+    }
   }
 
   @Override
@@ -121,8 +139,12 @@ final class StreamOutbound implements Outbound {
 
   @Override
   public void sendBroadcast(byte[] frame) {
-    if (reservation.tryGrowTo(unreadBytesAfter(frame))) {
+    long needed = unreadBytesAfter(frame);
+    if (reservation.tryGrowTo(needed)) {
       send(frame);
+    } else if (isReady() && handler.broadcasts().tryRetain(meter.client(), frame)) {
+      pendingBroadcast = frame;
+      awaitRoom(needed);
     }
   }
 

@@ -24,6 +24,7 @@ record SubscribeHandler(
     Delivery delivery,
     PatternDelivery patterns,
     Quotas quotas,
+    PendingBroadcasts broadcasts,
     boolean batches,
     EventLoops loops,
     RequestObserver observer,

@@ -72,6 +72,22 @@ class BootstrapTest {
             wait -> assertThat(wait.why()).contains("n2", "cluster.shards is 5 there and 3 here"));
   }
 
+  /** Both nodes used to join a cluster that did not exist, and waited without naming the cause. */
+  @Test
+  void reportsAJoiningNodeWithAnotherMemberList() {
+    BootstrapResponse joining =
+        empty("n2", "d2").toBuilder()
+            .setBootstrapped(true)
+            .setJoining(true)
+            .clearFirstMembers()
+            .addFirstMembers("n1")
+            .build();
+
+    assertThat(decide(answers(joining)))
+        .isInstanceOfSatisfying(
+            Wait.class, wait -> assertThat(wait.why()).contains("cluster.members is [n1] there"));
+  }
+
   @Test
   void firstMembersMustSupportTheSameLevel() {
     BootstrapResponse newer = empty("n2", "d2").toBuilder().setSupportedLevel(2).build();

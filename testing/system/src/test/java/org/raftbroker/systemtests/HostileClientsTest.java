@@ -359,7 +359,7 @@ class HostileClientsTest {
                 step.run(rounds.getAndIncrement());
                 totals.merge(name, 1L, Long::sum);
               } catch (Exception | AssertionError e) {
-                errors.add(Instant.now() + " " + name + ": " + e);
+                errors.add(Instant.now() + " " + name + ": " + e + ", caused by " + e.getCause());
               }
               totals.merge(
                   name + " max ms",

@@ -59,6 +59,7 @@ class UnfinishedCallsTest {
   private static final int RST_STREAM = 3;
   private static final int SETTINGS = 4;
   private static final int PING = 6;
+  private static final int WINDOW_UPDATE = 8;
   private static final int UNKNOWN = 99;
   private static final int END_STREAM = 1;
   private static final int END_HEADERS = 4;
@@ -165,6 +166,66 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
+  /** Rejected frames kept their inflated bodies until it was their turn to be answered. */
+  @Test
+  void rejectedStreamFramesFreeTheirBodies() throws IOException {
+    Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 120);
+    byte[] request =
+        compressed(
+            PublishStreamRequest.newBuilder()
+                .addMessages(LARGE.toBuilder().setSubject("flood"))
+                .build());
+
+    for (int call = 0; call < 120; call++) {
+      connection.write(DATA, END_STREAM, 2 * call + 1, request);
+    }
+    connection.readResponses(120, 1);
+
+    assertOthersAreServed();
+  }
+
+  /** All wildcard subscriptions read their own copy of a new message at the same time. */
+  @Test
+  void deliversALargeMessageToManyWildcardSubscribers() throws IOException {
+    Connection connection = subscribe("wide.>", 150);
+
+    var unused =
+        cluster.client(1).broker(BOUND).publish(LARGE.toBuilder().setSubject("wide.1").build());
+
+    connection.readResponses(150, LARGEST_BODY.size());
+    assertOthersAreServed();
+  }
+
+  /**
+   * Copies beyond the connection's share of response memory were dropped, although it was reading.
+   */
+  @Test
+  void deliversABroadcastToManySubscribersOfOneConnection() throws IOException {
+    Connection connection = subscribe("wide", 800);
+
+    var unused =
+        cluster
+            .client(1)
+            .broker(BOUND)
+            .broadcast(
+                PublishRequest.newBuilder()
+                    .setSubject("wide")
+                    .setBody(LARGEST_BODY.substring(0, 60_000))
+                    .build());
+
+    connection.readResponses(800, 60_000);
+  }
+
+  private Connection subscribe(String subject, int calls) throws IOException {
+    Connection connection = connect(BrokerGrpc.getSubscribeMethod(), calls);
+    byte[] request = compressed(SubscribeRequest.newBuilder().setSubject(subject).build());
+    for (int call = 0; call < calls; call++) {
+      connection.write(DATA, END_STREAM, 2 * call + 1, request);
+    }
+    connection.awaitFrames(HEADERS, calls, 1);
+    return connection;
+  }
+
   @Test
   void requestsThatAreAnsweredNoLongerCount() throws Exception {
     String address = "127.0.0.1:" + cluster.node(1).place().grpcPort();
@@ -256,6 +317,27 @@ class UnfinishedCallsTest {
     void awaitCancelled(int calls) throws IOException {
       for (int i = 0; i < calls; i++) {
         await(RST_STREAM, new byte[] {0, 0, 0, 8});
+      }
+    }
+
+    /** Opens the flow-control windows, and reads at least this many bytes on each call. */
+    void readResponses(int calls, int bytes) throws IOException {
+      write(SETTINGS, 0, 0, new byte[] {0, 4, 1, 0, 0, 0}); // 16 MiB
+      write(WINDOW_UPDATE, 0, 0, new byte[] {64, 0, 0, 0}); // 1 GiB
+      awaitFrames(DATA, calls, bytes);
+    }
+
+    void awaitFrames(int type, int calls, int bytes) throws IOException {
+      out.flush();
+      int[] received = new int[calls];
+      while (Arrays.stream(received).anyMatch(count -> count < bytes)) {
+        int lengthAndType = in.readInt();
+        in.skipNBytes(1); // flags
+        int stream = in.readInt();
+        in.skipNBytes(lengthAndType >>> 8);
+        if ((lengthAndType & 0xff) == type) {
+          received[stream / 2] += lengthAndType >>> 8;
+        }
       }
     }
 

@@ -14,6 +14,16 @@ import org.raftbroker.storage.MessageRange;
 record JournalRead(ReplicatedShard shard, JournalPage page) {
   static final int MAX_RANGES = 256;
 
+  /** Returns the size of the page's messages without reading them. */
+  long bytes() {
+    return page.ranges().stream().mapToLong(JournalPage.Range::bytes).sum();
+  }
+
+  boolean needsArchive() {
+    return !page.ranges().stream()
+        .allMatch(range -> shard.isStoredHere(range.subject(), range.fromId()));
+  }
+
   /**
    * Reads the messages that the page names, up to {@link Matches#MAX_BYTES}; those in the archive
    * at the same time.

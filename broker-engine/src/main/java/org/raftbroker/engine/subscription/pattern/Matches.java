@@ -13,6 +13,7 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.peer.MatchMode;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
@@ -41,6 +42,9 @@ public final class Matches implements ApplyListener, AutoCloseable {
    * at once.
    */
   static final int MAX_BYTES = 64 * 1024;
+
+  /** Every subscription may have a poll result in memory at the same time. */
+  private static final int MAX_POLL_BYTES = 4 * 1024;
 
   /**
    * A read that finds nothing ends after this time, so that the subscription can report progress.
@@ -76,10 +80,32 @@ public final class Matches implements ApplyListener, AutoCloseable {
    */
   public CompletableFuture<MatchResponse> read(MatchRequest request) {
     return inTurn(SubjectPattern.accepted(request.getPattern()), () -> readNow(request))
+        .thenApply(response -> withNextMode(response, request.getMode()))
         .exceptionally(Matches::refusal)
         // Afterwards: a position beyond a split would make the caller miss the new shard's
         // messages.
         .thenApply(answer -> missesASplit(request) ? shardCount() : answer);
+  }
+
+  /** Lets the caller keep reading, without polls in between, while the responses are large. */
+  private static MatchResponse withNextMode(MatchResponse response, MatchMode mode) {
+    return isRead(mode) && response.getSerializedSize() > MAX_POLL_BYTES
+        ? response.toBuilder().setNextMode(mode).build()
+        : response;
+  }
+
+  /** Returns whether a mode reads a backlog instead of waiting for new messages. */
+  static boolean isRead(MatchMode mode) {
+    return mode == MatchMode.MATCH_MODE_READ || mode == MatchMode.MATCH_MODE_COLD_READ;
+  }
+
+  private static CompletableFuture<MatchResponse> backlogAt(
+      ShardPosition position, boolean isCold) {
+    return completedFuture(
+        MatchResponse.newBuilder()
+            .setNext(position)
+            .setNextMode(isCold ? MatchMode.MATCH_MODE_COLD_READ : MatchMode.MATCH_MODE_READ)
+            .build());
   }
 
   private CompletableFuture<MatchResponse> inTurn(
@@ -87,7 +113,12 @@ public final class Matches implements ApplyListener, AutoCloseable {
     return readTurns.start(tenantOf(pattern), read);
   }
 
-  private String tenantOf(SubjectPattern pattern) {
+  /** Returns a limiter whose tasks start on the read threads. */
+  FairLimiter newLimiter(int permits) {
+    return new FairLimiter(reads, permits, Integer.MAX_VALUE);
+  }
+
+  String tenantOf(SubjectPattern pattern) {
     return shards.get(0).tenants().nameOf(pattern);
   }
 
@@ -138,6 +169,10 @@ public final class Matches implements ApplyListener, AutoCloseable {
     SubjectPattern pattern = SubjectPattern.accepted(request.getPattern());
     HashRange range = expected(request);
     ShardPosition from = request.getFrom();
+    MatchMode mode = request.getMode();
+    if (from.getUntilMillis() != 0 && mode == MatchMode.MATCH_MODE_POLL) {
+      return backlogAt(from, true);
+    }
     return from.getUntilMillis() != 0
         ? reach(shard, from.getUntilMillis())
             .thenCompose(
@@ -149,7 +184,8 @@ public final class Matches implements ApplyListener, AutoCloseable {
             pattern,
             range,
             new JournalPosition(from.getTimeMillis(), from.getLogIndex(), from.getOffset()),
-            true);
+            mode,
+            !isRead(mode));
   }
 
   private CompletableFuture<MatchResponse> follow(
@@ -157,6 +193,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
       SubjectPattern pattern,
       HashRange range,
       JournalPosition from,
+      MatchMode mode,
       boolean mayWait) {
     // Before the read, so that no entry falls between the two.
     JournalWaiters.Waiter waiter = waiters.get(shard.number()).await(pattern);
@@ -177,7 +214,10 @@ public final class Matches implements ApplyListener, AutoCloseable {
       }
       waits = mayWait && page.ranges().isEmpty() && page.isLast();
       if (!waits) {
-        return new JournalRead(shard, page).messages();
+        JournalRead read = new JournalRead(shard, page);
+        return mode == MatchMode.MATCH_MODE_POLL && read.bytes() > MAX_POLL_BYTES
+            ? backlogAt(toProto(from), read.needsArchive())
+            : read.messages();
       }
       Scheduler.Timer timeout = reads.schedule(WAIT, waiter::close);
       return waiter
@@ -187,7 +227,8 @@ public final class Matches implements ApplyListener, AutoCloseable {
                 timeout.cancel();
                 return inTurn(
                     pattern,
-                    () -> follow(shard, pattern, range, page.next().atLeast(quietUpTo), false));
+                    () ->
+                        follow(shard, pattern, range, page.next().atLeast(quietUpTo), mode, false));
               });
     } finally {
       if (!waits) {

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.subscription.Delivery;
@@ -27,12 +28,14 @@ import org.raftbroker.message.PatternIndex;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.peer.MatchMode;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.PatternPosition;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.JournalPosition;
+import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.Scheduler;
 
 /** This node's subscriptions of patterns. Any thread; nothing blocks. */
@@ -44,6 +47,9 @@ public final class PatternDelivery {
 
   /** Most bytes of broadcasts that may wait for event loops, counted once for each subscription. */
   private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
+
+  /** How many reads of each kind may be in progress or waiting for an event loop. */
+  static final int MAX_READS = 4;
 
   /** The replicas of other nodes. */
   public interface Elsewhere {
@@ -61,6 +67,11 @@ public final class PatternDelivery {
   final Shards shards;
   private final Matches here;
   private final Elsewhere elsewhere;
+
+  // Separate, so that a slow archive or peer does not delay reads of the local store.
+  private final FairLimiter localReads;
+  private final FairLimiter slowReads;
+
   private final AtomicLong waitingBroadcastBytes = new AtomicLong();
 
   // Which of the other replicas to ask. It moves on after each failure.
@@ -81,6 +92,8 @@ public final class PatternDelivery {
     this.shards = shards;
     this.here = here;
     this.elsewhere = elsewhere;
+    this.localReads = here.newLimiter(MAX_READS);
+    this.slowReads = here.newLimiter(MAX_READS);
     this.clock = clock;
     this.scheduler = scheduler;
     this.observer = observer;
@@ -136,7 +149,7 @@ public final class PatternDelivery {
     List<CompletableFuture<ShardPosition>> parts =
         IntStream.range(0, count)
             .mapToObj(shard -> MatchRequest.newBuilder().setShard(shard).setShards(count).build())
-            .map(request -> read(request).thenApply(MatchResponse::getNext))
+            .map(request -> retry(() -> read(request)).thenApply(MatchResponse::getNext))
             .toList();
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
         .thenApply(
@@ -179,17 +192,21 @@ public final class PatternDelivery {
   }
 
   /**
-   * Reads this node's replica if it serves, otherwise another one. Fails with a {@link
-   * BrokerException}.
+   * Runs a read and the delivery of its result. Unless it is a poll, it first waits for a permit.
    */
-  CompletableFuture<MatchResponse> read(MatchRequest request) {
-    return read(request, 0);
+  CompletableFuture<Void> limit(
+      SubjectPattern pattern, MatchRequest request, Supplier<CompletableFuture<Void>> delivery) {
+    if (!Matches.isRead(request.getMode())) {
+      return delivery.get();
+    }
+    boolean isLocal =
+        request.getMode() == MatchMode.MATCH_MODE_READ
+            && shards.get(request.getShard()).servesHere();
+    return (isLocal ? localReads : slowReads).compose(here.tenantOf(pattern), delivery);
   }
 
-  /**
-   * @param failedNanos when the first attempt failed; 0 if none has
-   */
-  private CompletableFuture<MatchResponse> read(MatchRequest request, long failedNanos) {
+  /** Reads this node's replica if it serves, otherwise another one. */
+  CompletableFuture<MatchResponse> read(MatchRequest request) {
     int shard = request.getShard();
     int turn = turns.get(shard);
     List<String> members = shards.get(shard).servesHere() ? List.of() : elsewhere.members(shard);
@@ -203,13 +220,34 @@ public final class PatternDelivery {
                   ? failedFuture(BrokerException.of(answer.getRefusal()))
                   : completedFuture(answer);
             })
+        .whenComplete(
+            (response, failure) -> {
+              if (failure != null) {
+                turns.compareAndSet(shard, turn, turn + 1);
+              }
+            });
+  }
+
+  /**
+   * Retries a read for longer than an election takes, then fails with a {@link BrokerException}.
+   */
+  <T extends @Nullable Object> CompletableFuture<T> retry(Supplier<CompletableFuture<T>> attempt) {
+    return retry(attempt, 0);
+  }
+
+  /**
+   * @param failedNanos when the first attempt failed; 0 if none has
+   */
+  private <T extends @Nullable Object> CompletableFuture<T> retry(
+      Supplier<CompletableFuture<T>> attempt, long failedNanos) {
+    return attempt
+        .get()
         .exceptionallyCompose(
             failure -> {
-              turns.compareAndSet(shard, turn, turn + 1);
               long sinceNanos = failedNanos == 0 ? scheduler.nanoTime() | 1 : failedNanos;
               return scheduler.nanoTime() - sinceNanos > PATIENCE_NANOS
                   ? failedFuture(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE))
-                  : scheduler.after(RETRY).thenCompose(over -> read(request, sinceNanos));
+                  : scheduler.after(RETRY).thenCompose(over -> retry(attempt, sinceNanos));
             });
   }
 

@@ -3,7 +3,10 @@ package org.raftbroker.engine.subscription.pattern;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.raftbroker.engine.subscription.Outbound;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.HashRange;
@@ -15,6 +18,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
+import org.raftbroker.proto.peer.MatchMode;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
@@ -40,6 +44,8 @@ public final class PatternSubscription {
   // not see that name, so its position stays behind; no matching message is between the two.
   private final Map<Integer, ShardPosition> hidden = new HashMap<>();
 
+  // For the shards that have a backlog.
+  private final Map<Integer, MatchMode> nextModes = new HashMap<>();
   private final BitSet idle = new BitSet();
   private long sentNanos;
   private boolean started;
@@ -72,31 +78,57 @@ public final class PatternSubscription {
         shard >= 0 && isReady();
         shard = idle.nextSetBit(shard + 1)) {
       idle.clear(shard);
-      int number = shard;
-      HashRange range = range(shard);
-      var unused =
-          patterns
-              .read(
-                  MatchRequest.newBuilder()
-                      .setShard(shard)
-                      .setShards(position.getShardsCount())
-                      .setPattern(pattern.toString())
-                      .setFrom(hidden.getOrDefault(shard, position.getShards(shard)))
-                      .build())
-              .whenCompleteAsync(
-                  (answer, failure) -> {
-                    followSplits();
-                    if (!range(number).equals(range)) {
-                      idle.set(number); // the new shard has begun where this read did
-                      onReady();
-                    } else if (failure == null) {
-                      send(number, answer);
-                    } else {
-                      end(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE));
-                    }
-                  },
-                  outbound.executor());
+      read(shard);
     }
+  }
+
+  private void read(int shard) {
+    HashRange range = range(shard);
+    MatchRequest request =
+        MatchRequest.newBuilder()
+            .setShard(shard)
+            .setShards(position.getShardsCount())
+            .setPattern(pattern.toString())
+            .setFrom(hidden.getOrDefault(shard, position.getShards(shard)))
+            .setMode(Objects.requireNonNullElse(nextModes.remove(shard), MatchMode.MATCH_MODE_POLL))
+            .build();
+    Supplier<CompletableFuture<Void>> delivery =
+        () ->
+            closed
+                ? CompletableFuture.completedFuture(null)
+                : patterns
+                    .read(request)
+                    .thenAcceptAsync(
+                        response -> finishRead(range, () -> send(shard, response)),
+                        outbound.executor());
+    var unused =
+        patterns
+            .retry(() -> patterns.limit(pattern, request, delivery))
+            .exceptionallyAsync(
+                failure -> {
+                  finishRead(range, () -> fail(failure));
+                  return null;
+                },
+                outbound.executor());
+  }
+
+  /** Handles the result of a read, unless its shard was split meanwhile. */
+  private void finishRead(HashRange range, Runnable result) {
+    try {
+      followSplits();
+      if (range(range.number()).equals(range)) {
+        result.run();
+      } else {
+        idle.set(range.number()); // the new shard has begun where this read did
+        onReady();
+      }
+    } catch (RuntimeException e) {
+      fail(e); // a retry could send messages twice
+    }
+  }
+
+  private void fail(Throwable failure) {
+    end(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE));
   }
 
   /**
@@ -145,6 +177,9 @@ public final class PatternSubscription {
     }
     if (!isCut) {
       advance(shard, answer.getNext());
+    }
+    if (Matches.isRead(answer.getNextMode())) {
+      nextModes.put(shard, answer.getNextMode());
     }
     if (sent > 0) {
       sentNanos = patterns.scheduler.nanoTime();
