@@ -196,7 +196,7 @@ final class ConsumeCalls {
                                   begin(worker, group);
                                   pass(request, settlements);
                                 }),
-                        loop);
+                        loops.executorFor(meter.client()));
           });
     }
 
@@ -275,6 +275,11 @@ final class ConsumeCalls {
 
     @Override
     public void send(
+        List<DispatchedBatch> batches, List<Relay.Result> results, ConsumeResponse rest) {
+      loops.scheduler().runNow(meter.client(), () -> encodeAndSend(batches, results, rest));
+    }
+
+    private void encodeAndSend(
         List<DispatchedBatch> batches, List<Relay.Result> results, ConsumeResponse rest) {
       ConsumeResponse.Builder first = rest.toBuilder().addAllResults(encode(results, "Consume"));
       Encoded frame = Encoded.of(first.build().toByteArray());

@@ -42,8 +42,14 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
       RequestObserver observer) {
     var watched =
         new SimpleForwardingServerCall<Request<Q>, A>(call) {
+          private boolean closed;
+
           @Override
           public void close(Status status, Metadata trailers) {
+            if (closed) {
+              return; // gRPC's reflection service also closes a call that was rejected here
+            }
+            closed = true;
             if (isExpensive && !status.isOk()) {
               scheduler.markWasted();
             }

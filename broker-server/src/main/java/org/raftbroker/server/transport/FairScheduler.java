@@ -78,13 +78,22 @@ public final class FairScheduler {
    * Runs a task now or in the client's next turn. A task that is already waiting keeps its place.
    */
   public void submit(Object client, Runnable task) {
-    Account account = accounts.computeIfAbsent(client, key -> new Account(nanoTime.getAsLong()));
+    Account account = accountOf(client);
     if (account.mayRun() && account.waiting.isEmpty()) {
       run(account, task);
     } else {
       account.waiting.add(task);
       scheduleRound();
     }
+  }
+
+  /** Runs a task that cannot wait. Its time delays the client's later tasks. */
+  public void runNow(Object client, Runnable task) {
+    run(accountOf(client), task);
+  }
+
+  private Account accountOf(Object client) {
+    return accounts.computeIfAbsent(client, key -> new Account(nanoTime.getAsLong()));
   }
 
   /** Removes a task if it is waiting. */

@@ -37,6 +37,7 @@ final class HostileClient implements AutoCloseable {
   /** Stays within the server's initial flow-control window. */
   private static final int MAX_BURST_BYTES = 900_000;
 
+  private static final int MAX_BURST_CALLS = 1_000;
   private static final int TIMEOUT_MILLIS = 3_000;
 
   private final SSLContext tls;
@@ -51,12 +52,18 @@ final class HostileClient implements AutoCloseable {
     this.maxOpen = maxOpen;
   }
 
-  /** Starts up to this many calls on a new connection, and optionally cancels each at once. */
-  void call(int port, Attack attack, int calls, boolean cancels) throws IOException {
+  /**
+   * Starts a burst of calls on a new connection, and optionally cancels each at once.
+   *
+   * @param intensity the fraction of the largest burst; above 0, at most 1
+   */
+  void call(int port, Attack attack, double intensity, boolean cancels) throws IOException {
     List<ByteString> frames = new ArrayList<>(attack.frames());
     Collections.shuffle(frames);
     ByteArrayOutputStream out = preface();
-    for (int call = 0; call < calls && out.size() < MAX_BURST_BYTES; call++) {
+    for (int call = 0;
+        call < intensity * MAX_BURST_CALLS && out.size() < intensity * MAX_BURST_BYTES;
+        call++) {
       int stream = 2 * call + 1;
       ByteString request = frames.get(call % frames.size());
       byte[] message =

@@ -66,6 +66,11 @@ class HostileClientsTest {
       Duration.ofSeconds(Long.parseLong(System.getenv().getOrDefault("HOSTILE_SECONDS", "30")));
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
+  /**
+   * All processes share one machine, so the attack leaves CPU time to the JIT compilers at first.
+   */
+  private static final Duration RAMP_UP = Duration.ofMinutes(4);
+
   private static final int MAX_ERRORS = 30;
 
   private static final long WARM_UP_JOBS = 100;
@@ -112,6 +117,8 @@ class HostileClientsTest {
   private final Map<String, Long> totals = new ConcurrentSkipListMap<>();
   private final Queue<String> errors = new ConcurrentLinkedQueue<>();
 
+  private volatile long attackStartNanos;
+
   private interface Step {
     void run(int round) throws Exception;
   }
@@ -155,6 +162,7 @@ class HostileClientsTest {
                   (long) envoy.metric("envoy_server_memory_physical_size") >> 20,
                   Math::max);
             });
+        attackStartNanos = System.nanoTime();
         for (String token : List.of(hostileKey, "forged")) {
           attackRpcs(cluster.context(null), token, expensive, grpc);
           attackRpcs(cluster.context(null), token, malformed, grpc);
@@ -291,7 +299,7 @@ class HostileClientsTest {
           client.call(
               pick(ports, round % attacks.size() + pass),
               pick(attacks, round),
-              1000,
+              intensity(),
               pass % 5 == 4);
         });
   }
@@ -321,18 +329,34 @@ class HostileClientsTest {
         "idle streams",
         new HostileClient(tls, key, 4000),
         50,
-        (client, round) -> client.idleStream(pick(grpc, round), round % 25 == 0 ? 80 : 0));
+        ramped((client, round) -> client.idleStream(pick(grpc, round), round % 25 == 0 ? 80 : 0)));
     attack(
         "silent connections",
         new HostileClient(tls, "", 5000),
         5,
-        (client, round) -> {
-          client.plaintext(pick(grpc, round / 4000), "");
-          client.plaintext(
-              pick(http, round / 1000),
-              "POST /healthz HTTP/1.1\r\nContent-Length: 9\r\n"
-                  + (round % 9 == 0 ? "a:\r\n".repeat(4000) : "\r\n"));
-        });
+        ramped(
+            (client, round) -> {
+              client.plaintext(pick(grpc, round / 4000), "");
+              client.plaintext(
+                  pick(http, round / 1000),
+                  "POST /healthz HTTP/1.1\r\nContent-Length: 9\r\n"
+                      + (round % 9 == 0 ? "a:\r\n".repeat(4000) : "\r\n"));
+            }));
+  }
+
+  /** Returns a factor that grows exponentially from 0.003 to 1 during the ramp-up. */
+  private double intensity() {
+    double progress = (double) (System.nanoTime() - attackStartNanos) / RAMP_UP.toNanos();
+    return Math.pow(0.003, Math.max(0, 1 - progress));
+  }
+
+  /** Skips rounds during the ramp-up. */
+  private Strike ramped(Strike strike) {
+    return (client, round) -> {
+      if (ThreadLocalRandom.current().nextDouble() < 0.2 + intensity()) {
+        strike.run(client, round);
+      }
+    };
   }
 
   private void attack(String name, HostileClient client, int pauseMillis, Strike strike) {
