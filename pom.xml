@@ -567,11 +567,14 @@
                 <dependency>org.raftbroker:test-servers-cassandra</dependency>
               </ignoredUnusedDeclaredDependencies>
               <ignoredNonTestScopedDependencies>
+                <!-- Only tests name its classes, but logback-classic needs it at run time. -->
+                <dependency>ch.qos.logback:logback-core</dependency>
                 <!-- Of brokerctl only tests use them; in their scope, the client that it runs with would be without them. -->
                 <dependency>io.grpc:grpc-protobuf</dependency>
                 <dependency>com.google.api.grpc:proto-google-common-protos</dependency>
               </ignoredNonTestScopedDependencies>
               <ignoredUsedUndeclaredDependencies>
+                <dependency>ch.qos.logback:logback-core</dependency>
                 <dependency>com.tngtech.archunit:*</dependency>
                 <dependency>org.junit.jupiter:*</dependency>
               </ignoredUsedUndeclaredDependencies>
