@@ -35,6 +35,14 @@ public final class Authorities {
     return context(new KeyManager[0], trust);
   }
 
+  /** Returns a context for clients that trust only these authorities and present a certificate. */
+  public SSLContext context(Pem certificate, Pem key) throws IOException {
+    X509Certificate[] chain = certificate.certificates();
+    OwnCertificate own = new OwnCertificate();
+    own.replace(key.keyOf(chain[0]), chain);
+    return context(new KeyManager[] {own}, trust);
+  }
+
   static SSLContext context(KeyManager[] own, TrustManager others) {
     try {
       SSLContext context = SSLContext.getInstance("TLS");

@@ -170,7 +170,7 @@ public final class BrokerNode {
             stores,
             self.id(),
             (earlier, shards) -> ControlPlane.aloneIn(earlier, shards, config));
-    sharedStorage = archived ? new SharedStorage(config) : null;
+    sharedStorage = archived ? new SharedStorage(config, scheduler) : null;
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
         new ClusterClock(
@@ -368,8 +368,7 @@ public final class BrokerNode {
     clock.start(upkeep);
     ratis.start(applied);
     if (sharedStorage != null) {
-      sharedStorage.start(
-          ratis.shards(), recoverFromArchive, clock::millis, metrics, scheduler.tasks());
+      sharedStorage.start(ratis.shards(), recoverFromArchive, clock::millis, metrics);
     }
     delivery.start();
     dispatchers.start();

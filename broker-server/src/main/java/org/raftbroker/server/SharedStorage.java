@@ -11,6 +11,7 @@ import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.time.BackgroundTasks;
+import org.raftbroker.time.Scheduler;
 
 /**
  * The databases that all nodes share, and the archiver that fills them. Used by the thread that
@@ -18,13 +19,15 @@ import org.raftbroker.time.BackgroundTasks;
  */
 final class SharedStorage {
   private final NodeConfig config;
+  private final BackgroundTasks tasks;
   private final CassandraArchive archive;
   private final PostgresCatalog catalog;
   private @Nullable Archiver archiver;
 
-  SharedStorage(NodeConfig config) {
+  SharedStorage(NodeConfig config, Scheduler scheduler) {
+    this.tasks = scheduler.tasks();
     this.config = config;
-    this.archive = CassandraArchive.connect(config.cassandra());
+    this.archive = CassandraArchive.connect(config.cassandra(), scheduler);
     this.catalog =
         new PostgresCatalog(config.postgres(), config.cluster().name(), config.cluster().shards());
   }
@@ -39,8 +42,7 @@ final class SharedStorage {
       ReplicatedShards shards,
       boolean recover,
       LongSupplier clockMillis,
-      ArchiveObserver observer,
-      BackgroundTasks tasks) {
+      ArchiveObserver observer) {
     archiver =
         new Archiver(
             shards, archive, catalog, config.archive(), recover, clockMillis, observer, tasks);

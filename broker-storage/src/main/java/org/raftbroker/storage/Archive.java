@@ -15,6 +15,9 @@ import org.raftbroker.message.Subject;
  * so any node may write a message again at any time.
  */
 public interface Archive extends AutoCloseable {
+  /** Creates the storage of a new cluster unless it exists. No other method creates it. */
+  CompletableFuture<Void> create();
+
   /**
    * Writes messages of any subjects. Completes when all of them can be read; after a failure, any
    * part of them may have been written. The archive limits how many writes are in progress at a
@@ -62,15 +65,12 @@ public interface Archive extends AutoCloseable {
 
   /**
    * Removes messages permanently; may be called again for messages that are removed already.
-   * Without {@code partly}, some of the last ones may stay until more are removed.
    *
    * @param toId the last id to remove; no message up to it is ever read or written again
-   * @param partly whether to remove also messages that do not fill a partition of the archive
    * @param publishedByMillis a time by which all of them were published
    * @return up to which id they are removed: at least one partition further, or {@code toId}
    */
-  CompletableFuture<Long> remove(
-      Subject subject, long fromId, long toId, boolean partly, long publishedByMillis);
+  CompletableFuture<Long> remove(Subject subject, long fromId, long toId, long publishedByMillis);
 
   @Override
   void close();

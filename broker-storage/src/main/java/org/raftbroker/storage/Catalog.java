@@ -1,5 +1,6 @@
 package org.raftbroker.storage;
 
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,9 +37,23 @@ public interface Catalog extends AutoCloseable {
    * beyond what is recorded; a leader that was replaced, and does not know it yet, may send such a
    * step.
    *
-   * @throws ArchiveException also if the step's incarnation is not the one that began last
+   * @throws ArchiveException also if the step's incarnation is not the one that began last, or if
+   *     the catalog lacks an earlier step
    */
   void record(ArchiveStep step);
+
+  /**
+   * Brings a catalog that has lost steps, for example in a failover, up to a shard's archived
+   * index. Uses one transaction, so that a second failover cannot keep only some of the pages.
+   *
+   * @param pages the shard's whole state; read only if the catalog is behind
+   * @return whether the catalog was behind
+   * @throws ArchiveException also if the shard's incarnation is not the one that began last
+   */
+  boolean resynchronize(int shard, ArchiveState state, long nowMillis, Iterator<Page> pages);
+
+  /** A part of a shard's state, with absolute values. */
+  record Page(List<ArchivedSubject> subjects, List<Changes.ReservedRange> reserved) {}
 
   /**
    * Returns the subjects of one of the first shards by name, for a new incarnation to start from.
@@ -98,6 +113,7 @@ public interface Catalog extends AutoCloseable {
    * One step of a shard's archiver: everything in the log after the previous step, up to {@code
    * upToIndex}, is in the archive.
    *
+   * @param afterIndex where the previous step ended; -1 if there was none
    * @param subjects those that the step changed, with absolute values
    * @param reserved runs of reserved ids that are new or became longer
    * @param backlogMessages messages that are not archived yet
@@ -105,6 +121,7 @@ public interface Catalog extends AutoCloseable {
   record ArchiveStep(
       int shard,
       Incarnation incarnation,
+      long afterIndex,
       long upToIndex,
       List<ArchivedSubject> subjects,
       List<Changes.ReservedRange> reserved,

@@ -105,7 +105,13 @@ public interface ShardReader extends GroupView {
   long lastTimeMillis();
 
   /** Returns the reserved run that contains {@code id}; null if the id was not reserved. */
-  Changes.@Nullable ReservedRange reservedRange(Subject subject, long id);
+  default Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
+    Changes.ReservedRange next = nextReservedRun(subject, id);
+    return next != null && next.fromId() <= id ? next : null;
+  }
+
+  /** Returns the first reserved run that ends at or after an ID; null if there is none. */
+  Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId);
 
   default boolean isReserved(Subject subject, long id) {
     return reservedRange(subject, id) != null;

@@ -1,5 +1,7 @@
 package org.raftbroker.raft.archive;
 
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -16,8 +18,16 @@ final class Proposals {
 
   /** Returns once this replica has applied the command, or throws {@link NotProposedException}. */
   static void propose(ReplicatedShard shard, Command command) throws InterruptedException {
+    proposeAll(shard, List.of(command));
+  }
+
+  /** Works like {@link #propose} for commands that may share log entries. */
+  static void proposeAll(ReplicatedShard shard, List<? extends Command> commands)
+      throws InterruptedException {
     try {
-      shard.propose(command).get(PROPOSAL_SECONDS, TimeUnit.SECONDS);
+      CompletableFuture.allOf(
+              commands.stream().map(shard::propose).toArray(CompletableFuture[]::new))
+          .get(PROPOSAL_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
       throw new NotProposedException(e.getCause());
     } catch (TimeoutException e) {

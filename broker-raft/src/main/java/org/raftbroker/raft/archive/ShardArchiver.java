@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.HashRange;
@@ -31,6 +32,8 @@ import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Moves one shard's backlog to the archive, oldest first, while this node leads the shard. It
@@ -59,7 +62,15 @@ final class ShardArchiver {
   private static final int RUN_BYTES = 250;
 
   /** Most subjects from which one step removes messages. */
-  private static final int MAX_REMOVALS = 16;
+  private static final int MAX_REMOVALS = 256;
+
+  /** Each removal scans a partition, so more at a time would delay reads. */
+  private static final int CONCURRENT_REMOVALS = 16;
+
+  /** How soon an idle shard notices that the catalog has lost transactions. */
+  private static final long CATALOG_CHECK_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
   /** Most bytes that one read of the store holds in addition to the step's messages. */
   private static final long MAX_READ_BYTES = 1024 * 1024;
@@ -79,6 +90,9 @@ final class ShardArchiver {
 
   // After a split, both halves have the same backlog, and each archives its own subjects.
   private HashRange range = HashRange.ALL;
+
+  private long nextCatalogCheckNanos = System.nanoTime();
+  private long nextRemovalNanos = System.nanoTime();
 
   /** A subject's newest message in a step. */
   private record LastMessage(long id, int checksum) {
@@ -116,7 +130,7 @@ final class ShardArchiver {
     this.reader = shard.reader();
     this.archive = archive;
     this.catalog = catalog;
-    this.opening = new ShardOpening(shard, catalog, recover);
+    this.opening = new ShardOpening(shard, archive, catalog, recover);
     this.config = config;
     this.maxUnsettledBytes = maxUnsettledBytes;
     this.clockMillis = clockMillis;
@@ -138,9 +152,24 @@ final class ShardArchiver {
       range = reader.split().range();
       written.clear(); // these steps may have subjects of the other half
     }
+    checkCatalog(state);
     boolean settled = settle(state);
     Result moved = settled ? Result.MORE : write(state.archivedIndex());
     return remove() ? Result.MORE : moved;
+  }
+
+  private void checkCatalog(ArchiveState state) {
+    if (System.nanoTime() - nextCatalogCheckNanos < 0) {
+      return;
+    }
+    if (catalog.resynchronize(
+        shard.number(), state, clockMillis.getAsLong(), new CatalogPages(reader))) {
+      log.atInfo()
+          .addKeyValue("shard", shard.number())
+          .addKeyValue("archivedIndex", state.archivedIndex())
+          .log("catalog was behind the log and has been resynchronized");
+    }
+    nextCatalogCheckNanos = System.nanoTime() + CATALOG_CHECK_NANOS;
   }
 
   /** Writes the next part of the backlog to the archive. */
@@ -214,7 +243,9 @@ final class ShardArchiver {
       written.clear();
       return true; // another leader did this step, so our sums are wrong
     }
+    nextCatalogCheckNanos = System.nanoTime(); // stays due if the catalog rejects the step
     catalog.record(recorded);
+    nextCatalogCheckNanos += CATALOG_CHECK_NANOS;
     Proposals.propose(shard, new MarkArchived(step.upToIndex));
     written.remove();
     observer.onArchived(
@@ -226,23 +257,44 @@ final class ShardArchiver {
     return message.id() >= reader.firstId(message.subject());
   }
 
-  /** Removes some unreadable messages from the archive; returns whether there were any. */
+  /** Removes a batch of unreadable messages from the archive; returns whether more are waiting. */
   private boolean remove() throws InterruptedException {
-    boolean removed = false;
-    for (KnownSubject due : reader.removalsDue(MAX_REMOVALS)) {
-      SubjectState state = due.state();
-      long fromId = state.kept().removedId() + 1;
-      // Messages that are not archived yet may still be written.
-      long toId = Math.min(state.firstId() - 1, state.archivedId());
-      if (fromId <= toId) {
-        boolean isEmptied = state.kept().messages() == 0;
-        long upToId =
-            await(archive.remove(due.subject(), fromId, toId, isEmptied, reader.lastTimeMillis()));
-        Proposals.propose(shard, new MarkRemoved(due.subject(), upToId));
-        removed = true;
-      }
+    if (System.nanoTime() - nextRemovalNanos < 0) {
+      return false;
     }
-    return removed;
+    List<KnownSubject> page = reader.removalsDue(MAX_REMOVALS);
+    List<KnownSubject> due =
+        page.stream()
+            .filter(known -> known.state().kept().removedId() < lastRemovableId(known))
+            .toList();
+    List<CompletableFuture<Long>> removals = new ArrayList<>();
+    List<MarkRemoved> marks = new ArrayList<>();
+    boolean hasMore = !due.isEmpty() && page.size() == MAX_REMOVALS;
+    for (int i = 0; i < due.size(); i++) {
+      while (removals.size() < Math.min(due.size(), i + CONCURRENT_REMOVALS)) {
+        removals.add(startRemoval(due.get(removals.size())));
+      }
+      long upToId = await(removals.get(i));
+      marks.add(new MarkRemoved(due.get(i).subject(), upToId));
+      hasMore |= upToId < lastRemovableId(due.get(i));
+    }
+    Proposals.proposeAll(shard, marks);
+    // The pause lets one tombstone cover many messages of a busy subject.
+    nextRemovalNanos = System.nanoTime() + (hasMore ? 0 : config.interval().toNanos());
+    return hasMore;
+  }
+
+  private CompletableFuture<Long> startRemoval(KnownSubject due) {
+    return archive.remove(
+        due.subject(),
+        due.state().kept().removedId() + 1,
+        lastRemovableId(due),
+        reader.lastTimeMillis());
+  }
+
+  /** Leaves out messages that are not archived yet, because they may still be written. */
+  private static long lastRemovableId(KnownSubject known) {
+    return Math.min(known.state().firstId() - 1, known.state().archivedId());
   }
 
   /** Reads the messages of a run; returns false if another leader has moved them meanwhile. */
@@ -273,7 +325,8 @@ final class ShardArchiver {
     return true;
   }
 
-  private static <T extends @Nullable Object> T await(CompletableFuture<T> answer)
+  /** Waits for a result of the archive. */
+  static <T extends @Nullable Object> T await(CompletableFuture<T> answer)
       throws InterruptedException {
     try {
       return answer.get();
@@ -300,6 +353,7 @@ final class ShardArchiver {
     return new ArchiveStep(
         shard.number(),
         state.incarnation(),
+        step.afterIndex,
         step.upToIndex,
         subjects,
         reserved,

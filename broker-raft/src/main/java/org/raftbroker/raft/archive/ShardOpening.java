@@ -11,6 +11,7 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.OpenArchive;
+import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
@@ -30,6 +31,7 @@ import org.slf4j.LoggerFactory;
  *   <li>The log gets its incarnation: 1 if the catalog does not know the shard; one more than the
  *       newest if it does, and the node was started to recover from the archive. From here on the
  *       log can be distinguished from any other.
+ *   <li>A new cluster creates the archive.
  *   <li>The catalog begins the incarnation. In the same transaction, it skips as many ids of every
  *       subject as can have been given out without being archived.
  *   <li>The log adopts the subjects of the catalog.
@@ -39,7 +41,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param recover whether to start from the archive if it knows the shard
  */
-record ShardOpening(ReplicatedShard shard, Catalog catalog, boolean recover) {
+record ShardOpening(ReplicatedShard shard, Archive archive, Catalog catalog, boolean recover) {
   private static final Logger log = LoggerFactory.getLogger(ShardOpening.class);
 
   private static final int PAGE_SUBJECTS = 500;
@@ -63,6 +65,9 @@ record ShardOpening(ReplicatedShard shard, Catalog catalog, boolean recover) {
                     + " there",
                 shard.number()));
       }
+    }
+    if (incarnation.number() == 1) {
+      ShardArchiver.await(archive.create());
     }
     catalog.open(shard.number(), incarnation, known.isEmpty() ? 0 : ArchiveState.SKIPPED_IDS);
     long subjects = adopt(incarnation);

@@ -79,8 +79,8 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
-  public Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
-    return read(subject, reader -> reader.reservedRange(subject, id));
+  public Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
+    return read(subject, reader -> reader.nextReservedRun(subject, fromId));
   }
 
   @Override

@@ -7,10 +7,14 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.DriverManager;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -33,8 +37,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.raftbroker.config.Address;
-import org.raftbroker.config.Secret;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
@@ -72,6 +76,7 @@ import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.Password;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.cassandra.CassandraConfig;
@@ -82,6 +87,7 @@ import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 import org.raftbroker.time.BackgroundTasks;
+import org.raftbroker.time.SystemScheduler;
 
 /** Replicas on three nodes that archive to a real Cassandra and a real PostgreSQL. */
 @NeedsCassandra
@@ -150,7 +156,8 @@ final class ArchivingTest {
             usual.consistency(),
             usual.credentials(),
             null,
-            Duration.ofSeconds(10)));
+            Duration.ofSeconds(10)),
+        SystemScheduler.create("test", 1));
   }
 
   private Catalog openCatalog() {
@@ -161,7 +168,7 @@ final class ArchivingTest {
         new PostgresConfig(
             "jdbc:postgresql://127.0.0.1:" + postgres.port() + "/raftbroker",
             "raftbroker",
-            new Secret("raftbroker"),
+            Password.of("raftbroker"),
             name,
             Duration.ofSeconds(5),
             Duration.ofSeconds(5)),
@@ -174,7 +181,7 @@ final class ArchivingTest {
     await()
         .atMost(ThreeReplicas.PATIENCE)
         .ignoreExceptions()
-        .until(() -> archive.message(orders, 1).get() == null);
+        .until(() -> archive.create().get() == null);
   }
 
   @AfterEach
@@ -314,7 +321,7 @@ final class ArchivingTest {
         assertThat(run.messages()).extracting(StoredMessage::id).containsExactly(1_501L);
         assertThat(each.shard(0).firstIdAtOrAfter(orders, 1).join()).isEqualTo(1_501);
       }
-      assertThat(archive.message(orders, 1_023).get()).isNull();
+      assertThat(archive.message(orders, 1_500).get()).isNull();
       assertThat(archive.message(orders, 1_501).get()).isNotNull();
 
       assertThat(node.shard(0).submit(new DeleteSubject(orders)).join()).isEqualTo(2_101);
@@ -386,7 +393,6 @@ final class ArchivingTest {
       assertThat(reasonOfFetch(node, 30)).isEqualTo(Reason.MESSAGE_REMOVED);
       assertThat(node.body(orders, 31)).isEqualTo("m31");
 
-      // The archive removes a part of a partition only if the subject has nothing else.
       LongStream.rangeClosed(31, 50).forEach(settle);
       cluster.running().forEach(each -> each.shard(0).readBarrier().join());
       awaitRemoved(cluster);
@@ -413,7 +419,7 @@ final class ArchivingTest {
         each.shard(0).readBarrier().join();
         assertThat(each.shard(0).reader().stored(orders, 1, 1 << 20)).hasSize(100);
       }
-      archive.remove(orders, 1, 100, true, Long.MAX_VALUE).join(); // the power failure
+      archive.remove(orders, 1, 100, Long.MAX_VALUE).join(); // the power failure
 
       durability.set(Durability.LOST);
       awaitAllArchived(cluster);
@@ -457,6 +463,52 @@ final class ArchivingTest {
       await()
           .atMost(ThreeReplicas.PATIENCE)
           .until(() -> node.shard(0).reader().removalsDue(1).isEmpty());
+    }
+  }
+
+  /** After a failover to a lagging standby, the lost subjects were never written again. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void refillsACatalogThatHasLostTransactions(boolean isIdle) throws Exception {
+    try (ThreeReplicas cluster = start("first", false)) {
+      ThreeReplicas.Node node = cluster.node("n1");
+      publish(node, orders, 1, 3);
+      node.shard(0).reserve(orders, 5).join();
+      publish(node, orders, 9, 9);
+      node.shard(0)
+          .publish(
+              IntStream.range(0, 1_100)
+                  .mapToObj(i -> ThreeReplicas.message(new Subject(orders + "." + i), "m"))
+                  .toList())
+          .join();
+      awaitAllArchived(cluster);
+      List<Catalog.ArchivedSubject> before = catalog.subjects(0, "", 2_000);
+
+      sql("UPDATE shards SET archived_index = 0; TRUNCATE subjects, reserved_ids");
+      if (!isIdle) {
+        publish(node, invoices, 1, 1);
+      }
+
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> catalog.subjects(0, "", 2_000).containsAll(before));
+      awaitAllArchived(cluster);
+      assertThat(catalog.reserved(List.of(orders)))
+          .isEqualTo(Map.of(orders, List.of(new ReservedRange(orders, 4, 8))));
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  private void sql(String statements) throws SQLException {
+    String url =
+        "jdbc:postgresql://127.0.0.1:"
+            + Objects.requireNonNull(postgres).port()
+            + "/raftbroker?currentSchema="
+            + name;
+    try (var connection = DriverManager.getConnection(url, "raftbroker", "raftbroker");
+        var statement = connection.createStatement()) {
+      statement.execute(statements);
     }
   }
 
@@ -692,6 +744,11 @@ final class ArchivingTest {
   /** The real archive, with crashes before and after its calls, and slow searches. */
   private final class CrashingArchive implements Archive {
     @Override
+    public CompletableFuture<Void> create() {
+      return archive.create();
+    }
+
+    @Override
     public CompletableFuture<Receipt> write(List<StoredMessage> messages, long nowMillis) {
       crash(CrashPoint.BEFORE_ARCHIVE);
       return archive
@@ -726,10 +783,10 @@ final class ArchivingTest {
 
     @Override
     public CompletableFuture<Long> remove(
-        Subject subject, long fromId, long toId, boolean partly, long publishedByMillis) {
+        Subject subject, long fromId, long toId, long publishedByMillis) {
       crash(CrashPoint.BEFORE_REMOVAL);
       return archive
-          .remove(subject, fromId, toId, partly, publishedByMillis)
+          .remove(subject, fromId, toId, publishedByMillis)
           .whenComplete((upToId, failure) -> crash(CrashPoint.AFTER_REMOVAL));
     }
 
@@ -739,6 +796,12 @@ final class ArchivingTest {
 
   /** The real catalog, with crashes before and after it records a step. */
   private final class CrashingCatalog implements Catalog {
+    @Override
+    public boolean resynchronize(
+        int shard, ArchiveState state, long nowMillis, Iterator<Page> pages) {
+      return catalog.resynchronize(shard, state, nowMillis, pages);
+    }
+
     @Override
     public Optional<ArchivedShard> shard(int shard) {
       return catalog.shard(shard);

@@ -375,7 +375,7 @@ class NodeConfigTest {
   void theSecretIsNeverPrinted() throws IOException {
     NodeConfig config = load(SMALLEST, Map.of("BROKER_POSTGRES_PASSWORD", "hush-hush"));
 
-    assertThat(config.postgres().password().reveal()).isEqualTo("hush-hush");
+    assertThat(config.postgres().password().current()).isEqualTo("hush-hush");
     assertThat(config.toString()).contains("(not shown)").doesNotContain("hush");
   }
 

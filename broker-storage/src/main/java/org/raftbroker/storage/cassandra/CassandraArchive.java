@@ -6,7 +6,10 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.Archive.Durability;
+import org.raftbroker.storage.Archive.Receipt;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.time.Scheduler;
 
 /**
  * The archive in Apache Cassandra, 4.0 or newer.
@@ -32,12 +35,12 @@ public final class CassandraArchive implements Archive {
   private final Reads reads;
   private final Removals removals;
 
-  private CassandraArchive(CassandraConfig config) {
+  private CassandraArchive(CassandraConfig config, Scheduler scheduler) {
     DriverFailure failures = new DriverFailure(config);
     Outage outage = new Outage(config.where(), System::nanoTime);
     IndexRows index = new IndexRows();
     this.commitLog = new CommitLog(index);
-    this.connection = new Connection(config, commitLog, failures, outage);
+    this.connection = new Connection(config, commitLog, failures, outage, scheduler);
     Requests requests = new Requests(config, connection, failures, outage);
     this.writes = new Writes(requests, index);
     this.reads = new Reads(config, requests, new FrameSizes());
@@ -48,8 +51,8 @@ public final class CassandraArchive implements Archive {
    * Begins to connect, and returns at once. Until there is a connection, all futures fail with the
    * reason; connecting is retried until {@link #close()}.
    */
-  public static CassandraArchive connect(CassandraConfig config) {
-    CassandraArchive archive = new CassandraArchive(config);
+  public static CassandraArchive connect(CassandraConfig config, Scheduler scheduler) {
+    CassandraArchive archive = new CassandraArchive(config, scheduler);
     archive.connection.start();
     return archive;
   }
@@ -60,6 +63,11 @@ public final class CassandraArchive implements Archive {
    */
   public void raiseLevel(int level) {
     connection.raiseLevel(level);
+  }
+
+  @Override
+  public CompletableFuture<Void> create() {
+    return connection.create();
   }
 
   @Override
@@ -94,8 +102,8 @@ public final class CassandraArchive implements Archive {
 
   @Override
   public CompletableFuture<Long> remove(
-      Subject subject, long fromId, long toId, boolean partly, long publishedByMillis) {
-    return removals.remove(subject, fromId, toId, partly, publishedByMillis);
+      Subject subject, long fromId, long toId, long publishedByMillis) {
+    return removals.remove(subject, fromId, toId, publishedByMillis);
   }
 
   /** Takes a few seconds at most. Requests in progress may still complete; later ones fail. */

@@ -8,7 +8,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
-import org.raftbroker.config.Secret;
+import org.raftbroker.storage.Password;
 
 /**
  * Where Cassandra is and how it is used. YAML section {@code cassandra}.
@@ -18,13 +18,14 @@ import org.raftbroker.config.Secret;
  * @param localDatacenter Cassandra's name of the datacenter whose nodes are used; default
  *     datacenter1, which is also Cassandra's default
  * @param keyspace where the tables are: lower-case letters, digits and {@code _}; default
- *     raftbroker. Created if it does not exist; if the broker lacks the permission, an operator can
+ *     raftbroker. A new cluster creates it; if the broker lacks the permission, an operator can
  *     create it
  * @param replicationFactor copies of each row in the local datacenter, if this broker creates the
  *     keyspace; 1 to 9. 0, the default, means 3, or the number of the datacenter's nodes if that is
  *     lower, because {@code LOCAL_QUORUM} cannot be reached with more copies than nodes
  * @param consistency default {@code LOCAL_QUORUM}
- * @param credentials keys {@code username} and {@code password}; default none
+ * @param credentials keys {@code username}, {@code password} or {@code passwordFile}, {@code
+ *     certFile} and {@code keyFile}; default none
  * @param caFile a PEM file with the authorities of Cassandra's certificates. With it, connections
  *     use TLS and verify host names; default none
  * @param requestTimeout longest wait for one response of Cassandra; always 5 s. By default,
@@ -58,14 +59,15 @@ public record CassandraConfig(
   }
 
   public static CassandraConfig read(ConfigSection yaml) {
+    Path caFile = yaml.path("caFile");
     return new CassandraConfig(
         contactPoints(yaml),
         localDatacenter(yaml),
         keyspace(yaml),
         yaml.count("replicationFactor", DEFAULT.replicationFactor, 0, 9),
         consistency(yaml),
-        credentials(yaml),
-        yaml.path("caFile"),
+        credentials(yaml, caFile),
+        caFile,
         DEFAULT.requestTimeout);
   }
 
@@ -118,14 +120,21 @@ public record CassandraConfig(
     }
   }
 
-  private static Credentials credentials(ConfigSection yaml) {
+  private static Credentials credentials(ConfigSection yaml, @Nullable Path caFile) {
     String username = yaml.text("username", "");
-    String password = yaml.text("password", "");
-    if (username.isEmpty() && !password.isEmpty()) {
+    Password password = Password.read(yaml);
+    Path certFile = yaml.path("certFile");
+    Path keyFile = yaml.path("keyFile");
+    if ((certFile != null || keyFile != null)
+        && (certFile == null || keyFile == null || caFile == null)) {
+      yaml.problem("certFile", "a client certificate needs all of certFile, keyFile and caFile");
+      return Credentials.NONE;
+    }
+    if (username.isEmpty() && !password.equals(Password.NONE)) {
       yaml.problem("username", "is missing, and there is a password");
       return Credentials.NONE;
     }
-    return new Credentials(username, new Secret(password));
+    return new Credentials(username, password, certFile, keyFile);
   }
 
   /** Returns the contact points as the configuration has them. */

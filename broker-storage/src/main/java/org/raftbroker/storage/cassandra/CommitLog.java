@@ -121,6 +121,11 @@ final class CommitLog extends NodeStateListenerBase {
 
   @Override
   public void onDown(Node node) {
+    onOutage();
+  }
+
+  /** Records that Cassandra may have lost the writes that were not durable yet. */
+  void onOutage() {
     outages.incrementAndGet();
     index.forget();
   }

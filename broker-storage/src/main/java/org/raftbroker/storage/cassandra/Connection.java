@@ -1,51 +1,30 @@
 package org.raftbroker.storage.cassandra;
 
 import com.datastax.oss.driver.api.core.CqlSession;
-import com.datastax.oss.driver.api.core.CqlSessionBuilder;
-import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
-import com.datastax.oss.driver.api.core.config.OptionsMap;
-import com.datastax.oss.driver.api.core.config.TypedDriverOption;
 import com.datastax.oss.driver.api.core.cql.BoundStatement;
 import com.datastax.oss.driver.api.core.cql.PreparedStatement;
-import com.datastax.oss.driver.api.core.ssl.ProgrammaticSslEngineFactory;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.config.Address;
 import org.raftbroker.storage.ArchiveException;
-import org.raftbroker.tls.Authorities;
-import org.raftbroker.tls.Pem;
+import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connection to Cassandra. A thread of its own tries to connect until it succeeds; the broker
- * starts without waiting for it. From then on, the driver keeps the connections and replaces broken
- * ones.
+ * The connection to Cassandra. A background task connects, and then keeps checking that the
+ * keyspace can be read; the broker starts without waiting for it. The driver replaces broken
+ * connections, but only to addresses that it knows. If it has lost all nodes, the task opens a new
+ * session from the contact points.
  */
 final class Connection implements AutoCloseable {
-  /** Short, because a server may start at any time. */
-  private static final Duration RETRY = Duration.ofSeconds(2);
-
-  /** The driver replaces broken connections after 1, 2, 4, and then every 5 seconds. */
-  private static final Duration MAX_RECONNECT = Duration.ofSeconds(5);
-
-  /** A silent node is detected after this long plus a request timeout. */
-  private static final Duration HEARTBEAT = Duration.ofSeconds(5);
-
+  private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);
   private static final Duration CLOSE_LIMIT = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
@@ -54,14 +33,10 @@ final class Connection implements AutoCloseable {
   private final CommitLog commitLog;
   private final DriverFailure failures;
   private final Outage outage;
-  private final ScheduledExecutorService connecting =
-      Executors.newSingleThreadScheduledExecutor(
-          task -> {
-            Thread thread = new Thread(task, "cassandra-connect");
-            thread.setDaemon(true);
-            return thread;
-          });
+  private final Scheduler connecting;
 
+  // The session exists first; requests may use it once the tables exist too.
+  private volatile @Nullable CqlSession session;
   private volatile @Nullable Connected connected;
   private volatile ArchiveException whyNot;
 
@@ -74,7 +49,13 @@ final class Connection implements AutoCloseable {
     }
   }
 
-  Connection(CassandraConfig config, CommitLog commitLog, DriverFailure failures, Outage outage) {
+  Connection(
+      CassandraConfig config,
+      CommitLog commitLog,
+      DriverFailure failures,
+      Outage outage,
+      Scheduler scheduler) {
+    this.connecting = scheduler.fork("cassandra-connect", 1);
     this.config = config;
     this.commitLog = commitLog;
     this.failures = failures;
@@ -83,7 +64,17 @@ final class Connection implements AutoCloseable {
   }
 
   void start() {
-    connecting.execute(this::tryToConnect);
+    connecting.repeat("cassandra-connection", Duration.ZERO, CHECK_PERIOD, this::check);
+  }
+
+  /** Creates the keyspace and its tables unless they exist, and connects to them. */
+  CompletableFuture<Void> create() {
+    return CompletableFuture.runAsync(
+        () -> {
+          withSchema(Schema::createIfAbsent);
+          check();
+        },
+        connecting);
   }
 
   /** Returns the session, or throws an {@link ArchiveException} that says why there is none. */
@@ -99,147 +90,87 @@ final class Connection implements AutoCloseable {
 
   /** Does what {@link Schema#raise} does; fails with an {@link ArchiveException}. */
   void raiseLevel(int level) {
-    CqlSession session = connected().session();
     try {
-      new Schema(config, session).raise(level);
+      new Schema(config, connected().session()).raise(level);
     } catch (RuntimeException e) {
       throw failures.of("a change of the tables", e);
     }
   }
 
-  private void tryToConnect() {
-    CqlSession session = null;
+  private void check() {
+    withSchema(
+        schema -> {
+          schema.requireTables();
+          if (connected == null) {
+            publish(
+                new Connected(schema.session(), Cql.prepare(schema.session(), config.keyspace())));
+          }
+        });
+  }
+
+  /** Runs on the connecting thread. Throws an {@link ArchiveException}. */
+  private void withSchema(Consumer<Schema> step) {
     try {
-      session = open();
-      new Schema(config, session).bringUp();
-      take(new Connected(session, Cql.prepare(session, config.keyspace())));
-    } catch (RuntimeException e) {
-      if (session != null) {
-        session.forceCloseAsync();
+      CqlSession current = session;
+      if (current == null
+          || current.getMetadata().getNodes().values().stream()
+              .allMatch(node -> node.getOpenConnections() == 0)) {
+        current = new SessionFactory(config, commitLog).open();
+        replaceSession(current);
       }
-      failed(failures.of("a connection", e));
+      step.accept(new Schema(config, current));
+    } catch (RuntimeException e) {
+      throw remember(failures.of("a connection", e));
     }
   }
 
-  private synchronized void take(Connected found) {
-    if (closed) {
-      found.session().forceCloseAsync();
-      return;
+  private synchronized void replaceSession(CqlSession opened) {
+    CqlSession obsolete = closed ? opened : session;
+    if (obsolete != null) {
+      obsolete.forceCloseAsync();
+      commitLog.onOutage();
     }
-    connected = found;
-    outage.over();
-    log.atInfo()
-        .addKeyValue("contactPoints", config.contacts())
-        .addKeyValue("keyspace", config.keyspace())
-        .log("connected to the archive");
+    connected = null;
+    session = opened;
   }
 
-  private synchronized void failed(ArchiveException failure) {
+  private synchronized void publish(Connected found) {
+    if (!closed) {
+      connected = found;
+      whyNot = new ArchiveException(config.where() + " is being reconnected; try again");
+      outage.over();
+      log.atInfo()
+          .addKeyValue("contactPoints", config.contacts())
+          .addKeyValue("keyspace", config.keyspace())
+          .log("connected to the archive");
+    }
+  }
+
+  private synchronized ArchiveException remember(ArchiveException failure) {
     if (!closed) {
       whyNot = failure;
-      outage.failed(String.valueOf(failure.getMessage()), failure);
-      var unused = connecting.schedule(this::tryToConnect, RETRY.toMillis(), TimeUnit.MILLISECONDS);
     }
-  }
-
-  /** Opens a session; blocks, and fails if no contact point answers. */
-  private CqlSession open() {
-    CqlSessionBuilder builder =
-        CqlSession.builder()
-            .withConfigLoader(DriverConfigLoader.fromMap(options()))
-            .withLocalDatacenter(config.localDatacenter())
-            .withNodeStateListener(commitLog)
-            .addContactPoints(resolved());
-    Credentials login = config.credentials();
-    if (!login.isNone()) {
-      builder.withAuthCredentials(login.username(), login.password().reveal());
-    }
-    Path ca = config.caFile();
-    if (ca != null) {
-      try {
-        builder.withSslEngineFactory(
-            new ProgrammaticSslEngineFactory(
-                new Authorities(Pem.read(ca)).context(),
-                null,
-                /* requireHostnameValidation= */ true,
-                /* allowDnsReverseLookupSan= */ false));
-      } catch (IOException e) {
-        throw new ArchiveException(e.getMessage() + "; see cassandra.caFile", e);
-      }
-    }
-    return builder.build();
-  }
-
-  /** Looks up the addresses again for each attempt, because nodes in containers move. */
-  private List<InetSocketAddress> resolved() {
-    List<InetSocketAddress> addresses = new ArrayList<>();
-    for (Address point : config.contactPoints()) {
-      try {
-        for (InetAddress address : InetAddress.getAllByName(point.host())) {
-          addresses.add(new InetSocketAddress(address, point.port()));
-        }
-      } catch (UnknownHostException e) {
-        // A contact point without an address is no worse than one that does not answer.
-        log.atDebug().addKeyValue("host", point.host()).log("contact point has no address");
-      }
-    }
-    if (addresses.isEmpty()) {
-      throw new ArchiveException(
-          config.where() + " has no address in DNS; see cassandra.contactPoints");
-    }
-    return addresses;
-  }
-
-  private OptionsMap options() {
-    OptionsMap map = OptionsMap.driverDefaults();
-    map.put(TypedDriverOption.SESSION_NAME, "cassandra");
-    map.put(TypedDriverOption.REQUEST_TIMEOUT, config.requestTimeout());
-    map.put(TypedDriverOption.REQUEST_CONSISTENCY, config.consistency().name());
-    // All requests may be repeated, so the driver can try another node.
-    map.put(TypedDriverOption.REQUEST_DEFAULT_IDEMPOTENCE, true);
-    map.put(TypedDriverOption.CONNECTION_CONNECT_TIMEOUT, config.requestTimeout());
-    map.put(TypedDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, config.requestTimeout());
-    map.put(TypedDriverOption.CONTROL_CONNECTION_TIMEOUT, config.requestTimeout());
-    // Outage logs this, and only once.
-    map.put(TypedDriverOption.CONNECTION_WARN_INIT_ERROR, false);
-    map.put(TypedDriverOption.RECONNECTION_MAX_DELAY, MAX_RECONNECT);
-    map.put(TypedDriverOption.HEARTBEAT_INTERVAL, HEARTBEAT);
-    map.put(TypedDriverOption.HEARTBEAT_TIMEOUT, config.requestTimeout());
-    map.put(TypedDriverOption.SOCKET_KEEP_ALIVE, true);
-    // Every write has its own timestamp.
-    map.put(TypedDriverOption.TIMESTAMP_GENERATOR_CLASS, "ServerSideTimestampGenerator");
-    map.put(TypedDriverOption.MONITOR_REPORTING_ENABLED, false);
-    map.put(TypedDriverOption.METADATA_SCHEMA_REFRESHED_KEYSPACES, List.of(config.keyspace()));
-    // One thread reads and writes the sockets; Cassandra is at its limit before this thread is.
-    map.put(TypedDriverOption.NETTY_IO_SIZE, 1);
-    map.put(TypedDriverOption.NETTY_ADMIN_SIZE, 1);
-    map.put(TypedDriverOption.NETTY_DAEMON, true);
-    map.put(TypedDriverOption.NETTY_IO_SHUTDOWN_QUIET_PERIOD, 0);
-    map.put(TypedDriverOption.NETTY_ADMIN_SHUTDOWN_QUIET_PERIOD, 0);
-    return map;
+    return failure;
   }
 
   /** Requests in progress may still complete; later ones fail. */
   @Override
   public void close() {
-    Connected last;
+    CqlSession last;
     synchronized (this) {
       closed = true;
-      last = connected;
+      last = session;
       whyNot = new ArchiveException("the archive is closed");
       connected = null;
     }
-    connecting.shutdownNow();
+    connecting.close();
     if (last != null) {
       try {
-        last.session()
-            .closeAsync()
-            .toCompletableFuture()
-            .get(CLOSE_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+        last.closeAsync().toCompletableFuture().get(CLOSE_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
       } catch (ExecutionException | TimeoutException e) {
-        last.session().forceCloseAsync();
+        last.forceCloseAsync();
       } catch (InterruptedException e) {
-        last.session().forceCloseAsync();
+        last.forceCloseAsync();
         Thread.currentThread().interrupt();
       }
     }

@@ -1,14 +1,23 @@
 package org.raftbroker.storage.cassandra;
 
-import org.raftbroker.config.Secret;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.storage.Password;
 
 /**
- * The broker's login at Cassandra.
+ * How the broker authenticates to Cassandra.
  *
- * @param username empty for a Cassandra without authentication
+ * @param username empty for a Cassandra without password authentication
+ * @param certFile PEM client certificate chain for mTLS; null for none
+ * @param keyFile its private key, as unencrypted PKCS#8
  */
-public record Credentials(String username, Secret password) {
-  public static final Credentials NONE = new Credentials("", new Secret(""));
+public record Credentials(
+    String username, Password password, @Nullable Path certFile, @Nullable Path keyFile) {
+  public static final Credentials NONE = new Credentials("", Password.NONE);
+
+  public Credentials(String username, Password password) {
+    this(username, password, null, null);
+  }
 
   boolean isNone() {
     return username.isEmpty();

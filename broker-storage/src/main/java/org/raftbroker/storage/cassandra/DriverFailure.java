@@ -29,8 +29,10 @@ record DriverFailure(CassandraConfig config) {
    */
   ArchiveException of(String what, Throwable thrown) {
     Throwable cause = tellingCause(thrown);
-    if (cause instanceof ArchiveException known) {
-      return known;
+    for (Throwable inner = cause; inner != null; inner = inner.getCause()) {
+      if (inner instanceof ArchiveException known) {
+        return known;
+      }
     }
     return new ArchiveException(config.where() + " " + said(what, cause), cause);
   }
@@ -43,9 +45,9 @@ record DriverFailure(CassandraConfig config) {
     }
     for (Throwable inner = cause; inner != null; inner = inner.getCause()) {
       if (inner instanceof SSLException) {
-        return "has no TLS that this node trusts ("
+        return "failed the TLS handshake ("
             + inner.getMessage()
-            + "); see cassandra.caFile";
+            + "); see cassandra.caFile and cassandra.certFile";
       }
     }
     if (cause instanceof AuthenticationException) {

@@ -16,8 +16,8 @@ final class Outage {
   private final String where;
   private final LongSupplier nanos;
 
-  // The trouble of the current outage; empty if there is none. Written under the lock of this.
-  private volatile String current = "";
+  // Written under the lock of this.
+  private volatile boolean isOngoing;
 
   // Guarded by this.
   private long lastFailureNanos;
@@ -27,19 +27,16 @@ final class Outage {
     this.nanos = nanos;
   }
 
-  /**
-   * @param trouble the problem, the same for all requests that fail because of it
-   */
-  synchronized void failed(String trouble, ArchiveException failure) {
+  synchronized void failed(ArchiveException failure) {
     lastFailureNanos = nanos.getAsLong();
-    if (!trouble.equals(current)) {
-      current = trouble;
+    if (!isOngoing) {
+      isOngoing = true;
       log.atWarn().addKeyValue("problem", failure.getMessage()).log("archive unavailable");
     }
   }
 
   void succeeded() {
-    if (!current.isEmpty()) {
+    if (isOngoing) {
       end(QUIET);
     }
   }
@@ -50,8 +47,8 @@ final class Outage {
   }
 
   private synchronized void end(Duration quiet) {
-    if (!current.isEmpty() && nanos.getAsLong() - lastFailureNanos >= quiet.toNanos()) {
-      current = "";
+    if (isOngoing && nanos.getAsLong() - lastFailureNanos >= quiet.toNanos()) {
+      isOngoing = false;
       log.atInfo().addKeyValue("archive", where).log("archive available again");
     }
   }

@@ -8,19 +8,18 @@ import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.Subject;
 
 /**
- * Removes messages permanently, as whole partitions: Cassandra keeps one tombstone for each, and no
- * read ever meets it. The parts of large frames are removed first, and the index row last, because
- * the others could not be found without it. So a removal may stop anywhere and start again.
+ * Removes messages permanently, with one tombstone per partition. Reads begin after the removed
+ * IDs, so they never meet it. The parts of large frames are removed first, and the index row last,
+ * because the others could not be found without it. So a removal may stop anywhere and start again.
  */
 record Removals(Requests requests, Reads reads) {
   /** Most buckets that one call removes, because the archiver has other work, too. */
   private static final int MAX_BUCKETS = 64;
 
-  CompletableFuture<Long> remove(
-      Subject subject, long fromId, long toId, boolean partly, long publishedByMillis) {
-    long lastBucket = partly ? Buckets.bucket(toId) : Buckets.bucket(toId + 1) - 1;
+  CompletableFuture<Long> remove(Subject subject, long fromId, long toId, long publishedByMillis) {
+
     return reads
-        .nextBuckets(subject, Buckets.bucket(fromId), lastBucket, MAX_BUCKETS)
+        .nextBuckets(subject, Buckets.bucket(fromId), Buckets.bucket(toId), MAX_BUCKETS)
         .thenCompose(
             buckets -> {
               if (buckets.isEmpty()) {

@@ -157,7 +157,7 @@ final class Requests {
           failures.of(
               request.what,
               thrown != null ? thrown : new IllegalStateException("the driver gave no answer"));
-      outage.failed("requests", failure);
+      outage.failed(failure);
       request.answer.completeExceptionally(failure);
     }
   }

@@ -20,14 +20,10 @@ import org.slf4j.LoggerFactory;
  * Checks keyspace and tables of the archive, and creates what is missing. Several nodes may do so
  * at once. The version of the tables is the feature level for which they were created.
  *
- * <p>Rows of {@code messages} are hardly ever changed, and most expire together with those written
- * at about the same time. {@code TimeWindowCompactionStrategy} is made for that: it merges the
- * files of one day into one that is not touched again, and deletes it as a whole when everything in
- * it has expired, instead of rewriting it again and again. A partition is in the files of the day
- * or two in which it was filled, and Bloom filters skip the others. The indexes are small, and
- * their rows are rewritten with timestamps in the future, which would confuse time windows: they
- * keep Cassandra's default. {@code gc_grace_seconds} also keeps its default, because a replica that
- * missed a purge must learn of it before the deletion is forgotten.
+ * <p>Bodies use leveled compaction. Purges and retention delete rows long after they were written,
+ * and time-window compaction never merges such a tombstone with its rows. {@code gc_grace_seconds}
+ * keeps its default, because a replica that missed a purge must learn of it before the deletion is
+ * forgotten.
  */
 record Schema(CassandraConfig config, CqlSession session) {
   private static final String VERSION_TABLE = "schema_version";
@@ -36,9 +32,7 @@ record Schema(CassandraConfig config, CqlSession session) {
   /** Long, because all nodes of Cassandra take part, however busy they are. */
   private static final Duration CHANGE_LIMIT = Duration.ofSeconds(30);
 
-  private static final String BY_DAY =
-      "compaction = {'class': 'TimeWindowCompactionStrategy',"
-          + " 'compaction_window_unit': 'DAYS', 'compaction_window_size': '1'}";
+  private static final String LEVELED = "compaction = {'class': 'LeveledCompactionStrategy'}";
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
 
@@ -54,14 +48,14 @@ record Schema(CassandraConfig config, CqlSession session) {
               "messages",
               "(subject text, bucket bigint, id bigint, frame blob, parts int,"
                   + " PRIMARY KEY ((subject, bucket), id)) WITH "
-                  + BY_DAY
+                  + LEVELED
                   + " AND"),
           new Table(
               1,
               "large_frames",
               "(subject text, id bigint, part int, bytes blob,"
                   + " PRIMARY KEY ((subject, id), part)) WITH "
-                  + BY_DAY
+                  + LEVELED
                   + " AND"),
           new Table(
               1,
@@ -71,12 +65,36 @@ record Schema(CassandraConfig config, CqlSession session) {
               1, "epochs", "(subject text, epoch bigint, PRIMARY KEY (subject, epoch)) WITH"));
 
   /**
-   * Creates missing tables; returns when all exist. Blocks.
+   * Checks that the tables exist and can be read. Blocks. It never creates them, because empty
+   * tables under a mistyped name would make all archived messages look expired.
    *
-   * @throws ArchiveException if the tables have an unknown version, or the datacenter does not
-   *     exist
+   * @throws ArchiveException if they are missing or too new, or the datacenter does not exist
    */
-  void bringUp() {
+  void requireTables() {
+    requireDatacenter();
+    if (!tables()
+        .containsAll(
+            TABLES.stream()
+                .filter(table -> table.level == FeatureLevel.FIRST)
+                .map(Table::name)
+                .toList())) {
+      throw new ArchiveException(
+          String.format(
+              "%s has no archive in keyspace %s; unless this cluster is new and about to create it, correct cassandra.keyspace and cassandra.contactPoints, or restore the keyspace",
+              config.where(), config.keyspace()));
+    }
+    var unused = version(); // needs as many replicas as any other read
+  }
+
+  /**
+   * Cassandra lists a table before it can be read, so the version is read only after this check.
+   */
+  private static boolean isComplete(Set<String> tables) {
+    return TABLES.stream()
+        .allMatch(table -> table.level > FeatureLevel.FIRST || tables.contains(table.name));
+  }
+
+  private void requireDatacenter() {
     Set<String> datacenters = datacenters();
     if (!datacenters.contains(config.localDatacenter())) {
       throw new ArchiveException(
@@ -84,13 +102,18 @@ record Schema(CassandraConfig config, CqlSession session) {
               "%s has no datacenter \"%s\", but %s; set cassandra.localDatacenter",
               config.where(), config.localDatacenter(), datacenters));
     }
+  }
+
+  /** Creates the keyspace and the tables of a new cluster. Blocks. */
+  void createIfAbsent() {
+    requireDatacenter();
     if (!keyspaceExists()) {
       createKeyspace();
     }
     Set<String> tables = tables();
     if (!tables.contains(VERSION_TABLE)) {
       requireNoneOfOurs(tables);
-    } else if (version() != 0) {
+    } else if (isComplete(tables) && version() != 0) {
       return;
     }
     create(FeatureLevel.FIRST);
@@ -105,6 +128,9 @@ record Schema(CassandraConfig config, CqlSession session) {
 
   private void create(int level) {
     TABLES.stream().filter(table -> table.level <= level).forEach(this::createTable);
+    if (level >= FeatureLevel.ISOLATION) {
+      replaceTimeWindowCompaction();
+    }
     // With the level as the timestamp, a node that writes a lower version late changes nothing.
     run(
         "INSERT INTO "
@@ -117,6 +143,17 @@ record Schema(CassandraConfig config, CqlSession session) {
         .addKeyValue("keyspace", config.keyspace())
         .addKeyValue("version", level)
         .log("tables of the archive are ready");
+  }
+
+  /** Migrates the tables of version 1.1, unless an operator has chosen another strategy. */
+  private void replaceTimeWindowCompaction() {
+    String cql =
+        "SELECT table_name, compaction FROM system_schema.tables WHERE keyspace_name = ? AND table_name IN ('messages', 'large_frames')";
+    for (Row table : session.execute(cql, config.keyspace())) {
+      if (String.valueOf(table.getObject(1)).contains("TimeWindowCompactionStrategy")) {
+        run("ALTER TABLE " + in(String.valueOf(table.getString(0))) + " WITH " + LEVELED);
+      }
+    }
   }
 
   private void requireNoneOfOurs(Set<String> tables) {

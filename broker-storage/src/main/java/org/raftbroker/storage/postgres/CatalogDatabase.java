@@ -12,6 +12,7 @@ import org.flywaydb.core.api.FlywayException;
 import org.jspecify.annotations.Nullable;
 import org.postgresql.ds.PGSimpleDataSource;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.Password;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +31,8 @@ final class CatalogDatabase implements AutoCloseable {
    * second, so four serve many shards. PostgreSQL allows 100 by default, for all nodes together.
    */
   static final int MAX_CONNECTIONS = 4;
+
+  private static final String READ_ONLY = "25006"; // a SQLSTATE
 
   private final PostgresConfig config;
   private final CatalogSchema schema;
@@ -67,12 +70,16 @@ final class CatalogDatabase implements AutoCloseable {
       T result;
       try (Connection connection = connection(pool)) {
         // When the connection returns to the pool, what is not committed is rolled back.
+        schema.beginTransaction(connection);
         result = work.in(connection);
         connection.commit();
       }
       noteUp();
       return result;
     } catch (SQLException e) {
+      if (READ_ONLY.equals(e.getSQLState())) {
+        giveUp(pool); // after a switchover, only new connections reach the new primary
+      }
       throw noteDown(failures.of(e));
     }
   }
@@ -157,7 +164,7 @@ final class CatalogDatabase implements AutoCloseable {
     settings.setMaximumPoolSize(MAX_CONNECTIONS);
     settings.setMinimumIdle(0); // a node that archives nothing holds no connection
     settings.setAutoCommit(false);
-    settings.setTransactionIsolation("TRANSACTION_READ_COMMITTED");
+
     settings.setConnectionTimeout(config.connectTimeout().toMillis());
     settings.setValidationTimeout(config.connectTimeout().toMillis());
     settings.setInitializationFailTimeout(-1); // prepare has just shown that it works
@@ -178,27 +185,35 @@ final class CatalogDatabase implements AutoCloseable {
 
   private PGSimpleDataSource server() {
     int queryMillis = Math.toIntExact(config.queryTimeout().toMillis());
-    PGSimpleDataSource server = new PGSimpleDataSource();
+    PGSimpleDataSource server = new ReloadingDataSource(config.password());
     server.setUrl(config.url());
     server.setUser(config.username());
-    String password = config.password().reveal();
-    if (!password.isEmpty()) {
-      server.setPassword(password);
+    server.setPrepareThreshold(0); // named statements are session state, which a pooler loses
+    if (server.getServerNames().length > 1) {
+      server.setTargetServerType("primary");
     }
-    server.setCurrentSchema(config.schema());
     server.setApplicationName("raftbroker");
     server.setConnectTimeout(seconds(config.connectTimeout().toMillis()));
     server.setLoginTimeout(seconds(config.connectTimeout().toMillis()));
     server.setSocketTimeout(seconds(queryMillis));
     server.setTcpKeepAlive(true);
-    // The server must also cancel abandoned work: a node that was suspended inside a transaction
-    // must not hold the shard's row until it wakes.
-    String options = server.getOptions();
-    server.setOptions(
-        (options == null ? "" : options + " ")
-            + ("-c statement_timeout=" + queryMillis)
-            + (" -c idle_in_transaction_session_timeout=" + queryMillis));
     return server;
+  }
+
+  /** Reads the password again for each connection. */
+  private static final class ReloadingDataSource extends PGSimpleDataSource {
+    private static final long serialVersionUID = 1L;
+    private final transient Password login;
+
+    ReloadingDataSource(Password login) {
+      this.login = login;
+    }
+
+    @Override
+    public Connection getConnection() throws SQLException {
+      String current = login.current();
+      return getConnection(getUser(), current.isEmpty() ? null : current);
+    }
   }
 
   /** Rounds up, because the driver counts whole seconds, and 0 would mean for ever. */

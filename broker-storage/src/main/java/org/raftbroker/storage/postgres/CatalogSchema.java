@@ -35,8 +35,24 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
       requireUtf8(connection);
       requireSchemaOrRight(connection);
       migrate(database, FeatureLevel.FIRST);
+      connection.setAutoCommit(false);
+      beginTransaction(connection);
       claim(connection);
+      connection.commit();
     }
+  }
+
+  /**
+   * Applies all settings to one transaction, because a pooler such as PgBouncer may run each
+   * transaction in another session. The timeouts make the server release the locks of a node that
+   * hangs.
+   */
+  void beginTransaction(Connection connection) throws SQLException {
+    Sql.update(
+        connection,
+        String.format(
+            "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL search_path = \"%s\"; SET LOCAL statement_timeout = %2$s; SET LOCAL idle_in_transaction_session_timeout = %2$s",
+            config.schema(), config.queryTimeout().toMillis()));
   }
 
   private void requireUtf8(Connection connection) throws SQLException {
@@ -77,10 +93,10 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
             .locations(MIGRATIONS)
             .failOnMissingLocations(true)
             .target(level + ".999?") // the question mark: this version need not exist
-            .placeholderReplacement(false)
             .lockRetryCount(LOCK_RETRIES)
             .load();
-    MigrationInfo current = flyway.info().current();
+    var migrations = flyway.info();
+    MigrationInfo current = migrations.current();
     if (current != null && current.getState() == MigrationState.FUTURE_SUCCESS) {
       throw new ArchiveException(
           String.format(
@@ -88,7 +104,9 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
                   + " on this node too",
               config.schema(), config.url(), current.getVersion()));
     }
-    flyway.migrate();
+    if (migrations.pending().length > 0) {
+      flyway.migrate();
+    }
   }
 
   private void claim(Connection connection) throws SQLException {

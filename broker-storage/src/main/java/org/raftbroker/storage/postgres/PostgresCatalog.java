@@ -6,6 +6,7 @@ import java.sql.SQLException;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -16,7 +17,11 @@ import java.util.stream.Collectors;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
+import org.raftbroker.storage.Catalog.ArchiveStep;
+import org.raftbroker.storage.Catalog.ArchivedShard;
+import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 
@@ -39,7 +44,7 @@ public final class PostgresCatalog implements Catalog {
   private static final String ADVANCE =
       """
       UPDATE shards SET archived_index = ?, archived_at = ?, backlog_messages = ?
-      WHERE shard = ? AND incarnation = ? AND log_id = ? AND archived_index < ?""";
+      WHERE shard = ? AND incarnation = ? AND log_id = ? AND archived_index >= ? AND archived_index < ?""";
 
   private static final String UPSERT_SUBJECTS =
       """
@@ -192,9 +197,6 @@ public final class PostgresCatalog implements Catalog {
   public void record(ArchiveStep step) {
     database.call(
         connection -> {
-          if (step.shard() >= firstShards) {
-            Sql.update(connection, BEGIN_CHILD, step.shard(), step.shard() % firstShards);
-          }
           if (advance(connection, step)) {
             for (int from = 0; from < step.subjects().size(); from += MAX_ROWS) {
               upsertSubjects(connection, step, page(step.subjects(), from));
@@ -207,12 +209,40 @@ public final class PostgresCatalog implements Catalog {
         });
   }
 
+  @Override
+  public boolean resynchronize(
+      int shard, ArchiveState state, long nowMillis, Iterator<Page> pages) {
+    ArchiveStep all =
+        new ArchiveStep(
+            shard,
+            state.incarnation(),
+            -1,
+            state.archivedIndex(),
+            List.of(),
+            List.of(),
+            state.backlogMessages(),
+            nowMillis);
+    return database.call(
+        connection -> {
+          boolean wasBehind = advance(connection, all);
+          while (wasBehind && pages.hasNext()) {
+            Page page = pages.next();
+            upsertSubjects(connection, all, page.subjects());
+            upsertReserved(connection, page.reserved());
+          }
+          return wasBehind;
+        });
+  }
+
   private static <T> List<T> page(List<T> all, int from) {
     return all.subList(from, Math.min(all.size(), from + MAX_ROWS));
   }
 
   /** Records how far the step goes; returns false if that is not beyond what is recorded. */
   private boolean advance(Connection connection, ArchiveStep step) throws SQLException {
+    if (step.shard() >= firstShards) {
+      Sql.update(connection, BEGIN_CHILD, step.shard(), step.shard() % firstShards);
+    }
     int advanced =
         Sql.update(
             connection,
@@ -223,6 +253,7 @@ public final class PostgresCatalog implements Catalog {
             step.shard(),
             step.incarnation().number(),
             step.incarnation().logId(),
+            step.afterIndex(),
             step.upToIndex());
     if (advanced == 1) {
       return true;
@@ -235,6 +266,14 @@ public final class PostgresCatalog implements Catalog {
               "shard %s is at incarnation %s in the catalog at %s, not at %s, which was never"
                   + " opened there; was the database restored from an old backup?",
               step.shard(), newest.number(), config.url(), step.incarnation().number()));
+    }
+    String isBehind = "SELECT archived_index < ? FROM shards WHERE shard = ?";
+    if (Sql.query(connection, isBehind, row -> row.getBoolean(1), step.upToIndex(), step.shard())
+        .contains(true)) {
+      throw new ArchiveException(
+          String.format(
+              "the catalog at %s has lost transactions of shard %s, and will be resynchronized",
+              config.url(), step.shard()));
     }
     return false;
   }

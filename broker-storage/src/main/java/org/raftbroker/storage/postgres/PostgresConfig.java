@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import org.postgresql.ds.PGSimpleDataSource;
 import org.raftbroker.config.ConfigSection;
-import org.raftbroker.config.Secret;
+import org.raftbroker.storage.Password;
 
 /**
  * How to reach the catalog. YAML section {@code postgres}.
@@ -25,7 +25,7 @@ import org.raftbroker.config.Secret;
 public record PostgresConfig(
     String url,
     String username,
-    Secret password,
+    Password password,
     String schema,
     Duration connectTimeout,
     Duration queryTimeout) {
@@ -33,7 +33,7 @@ public record PostgresConfig(
       new PostgresConfig(
           "jdbc:postgresql://127.0.0.1:5432/raftbroker",
           "raftbroker",
-          new Secret(""),
+          Password.NONE,
           "raftbroker",
           Duration.ofSeconds(5),
           Duration.ofSeconds(10));
@@ -58,12 +58,7 @@ public record PostgresConfig(
           "schema", "must be 1 to 63 of a-z, 0-9 and _, and not begin with a digit or pg_");
     }
     return new PostgresConfig(
-        url,
-        username,
-        new Secret(yaml.text("password", "")),
-        schema,
-        DEFAULT.connectTimeout,
-        DEFAULT.queryTimeout);
+        url, username, Password.read(yaml), schema, DEFAULT.connectTimeout, DEFAULT.queryTimeout);
   }
 
   private static boolean isUsable(String url) {

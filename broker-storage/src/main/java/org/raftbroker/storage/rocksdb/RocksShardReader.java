@@ -167,12 +167,6 @@ class RocksShardReader implements ShardReader {
   }
 
   @Override
-  public Changes.@Nullable ReservedRange reservedRange(Subject subject, long id) {
-    Changes.ReservedRange next = nextReservedRun(subject, id);
-    return next != null && next.fromId() <= id ? next : null;
-  }
-
-  /** Returns the first reserved run that ends at or after an id; null if there is none. */
   public Changes.@Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
     Changes.ReservedRange[] first = {null};
     forEachReservedRun(

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.RandomMessages;
 import org.raftbroker.message.StoredMessage;
@@ -134,22 +135,22 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void removalTakesWholePartitionsWithAllThatBelongsToThem() {
+  void removesExactlyTheRangeWithItsPartsAndIndexRows() {
     Subject subject = new Subject("removed");
     List<StoredMessage> written = new ArrayList<>(messages(subject, 1, 2_500));
     written.set(99, message(subject, 100, 100, NEVER, LARGE));
     write(written);
 
-    assertThat(removeAll(subject, 1, 2_100, false)).isEqualTo(2_100);
+    assertThat(removeAll(subject, 1, 2_100)).isEqualTo(2_100);
 
-    assertSame(read(subject, 1, 2_500, ALL), written.subList(2_047, 2_500), 2_500);
+    assertSame(read(subject, 1, 2_500, ALL), written.subList(2_100, 2_500), 2_500);
     assertThat(count("messages", "removed", "bucket = 0")).isZero();
     assertThat(count("messages", "removed", "bucket = 1")).isZero();
     assertThat(count("large_frames", "removed", "id = 100")).isZero();
     assertThat(count("buckets", "removed", "epoch = 0")).as("buckets in the index").isEqualTo(1);
-    // The rest of the partition is removed together with later messages.
-    assertThat(removeAll(subject, 2_101, 2_400, false)).isEqualTo(2_400);
-    assertThat(count("messages", "removed", "bucket = 2")).isEqualTo(453);
+
+    assertThat(removeAll(subject, 2_101, 2_400)).isEqualTo(2_400);
+    assertThat(count("messages", "removed", "bucket = 2")).isEqualTo(100);
   }
 
   @Test
@@ -159,8 +160,8 @@ final class CassandraArchiveTest {
     written.set(1_399, message(subject, 1_400, 1_400, NEVER, LARGE));
     write(written);
 
-    assertThat(removeAll(subject, 1, 1_500, true)).isEqualTo(1_500);
-    assertThat(removeAll(subject, 1, 1_500, true)).isEqualTo(1_500);
+    assertThat(removeAll(subject, 1, 1_500)).isEqualTo(1_500);
+    assertThat(removeAll(subject, 1, 1_500)).isEqualTo(1_500);
     write(written); // from a replaced leader that does not know it yet
 
     assertSame(read(subject, 1, 1_500, ALL), List.of(), 1_500);
@@ -169,23 +170,38 @@ final class CassandraArchiveTest {
     assertSame(read(subject, 1, 2_000, ALL), messages(subject, 1_501, 1_502), 2_000);
   }
 
+  /** With time-window compaction, deleting old messages never freed their disk space. */
+  @Test
+  void migratesToLeveledCompactionAtLevelThree() {
+    String query =
+        "SELECT compaction FROM system_schema.tables WHERE keyspace_name = '%s' AND table_name = 'messages'"
+            .formatted(config.keyspace());
+    session.execute(
+        "ALTER TABLE "
+            + config.keyspace()
+            + ".messages WITH compaction = {'class': 'TimeWindowCompactionStrategy'}");
+
+    archive.raiseLevel(FeatureLevel.ISOLATION);
+
+    assertThat(row(query).getFormattedContents()).contains("LeveledCompactionStrategy");
+  }
+
   @Test
   void removalStepsOverHolesOfAnySize() {
     Subject subject = new Subject("removed.holes");
     write(messages(subject, 5, 5));
     write(messages(subject, 7_000_000_000_000L, 7_000_000_000_000L));
 
-    assertThat(removeAll(subject, 1, 8_000_000_000_000L, false)).isEqualTo(8_000_000_000_000L);
+    assertThat(removeAll(subject, 1, 8_000_000_000_000L)).isEqualTo(8_000_000_000_000L);
 
     assertSame(read(subject, 1, 8_000_000_000_000L, ALL), List.of(), 8_000_000_000_000L);
   }
 
   /** Removes messages in several calls, like the archiver, and returns the last removed id. */
-  private static long removeAll(Subject subject, long fromId, long toId, boolean partly) {
+  private static long removeAll(Subject subject, long fromId, long toId) {
     long removed = fromId - 1;
     while (removed < toId) {
-      long upToId =
-          archive.remove(subject, removed + 1, toId, partly, System.currentTimeMillis()).join();
+      long upToId = archive.remove(subject, removed + 1, toId, System.currentTimeMillis()).join();
       assertThat(upToId).isGreaterThan(removed);
       removed = upToId;
     }
@@ -390,7 +406,7 @@ final class CassandraArchiveTest {
     StoredMessage lasting = message(subject, 2, now, NEVER, 10);
     write(List.of(lasting));
     // Written by another broker, which does not know of the first write.
-    try (CassandraArchive other = CassandraArchive.connect(config)) {
+    try (CassandraArchive other = CassandraServer.connect(config)) {
       CassandraServer.awaitAnswer(other);
       other.write(List.of(message(subject, 1, now, now + 1_000, 10)), now).join();
     }

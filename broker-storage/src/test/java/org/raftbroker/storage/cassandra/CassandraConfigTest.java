@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.MapSection;
-import org.raftbroker.config.Secret;
+import org.raftbroker.storage.Password;
 
 final class CassandraConfigTest {
   @Test
@@ -40,7 +40,7 @@ final class CassandraConfigTest {
                 "k_1",
                 2,
                 Consistency.QUORUM,
-                new Credentials("u", new Secret("p")),
+                new Credentials("u", Password.of("p")),
                 null,
                 Duration.ofSeconds(5)));
   }
@@ -62,6 +62,8 @@ final class CassandraConfigTest {
     "replicationFactor, 10, not from 0 to 9",
     "consistency, MOST, 'ONE, TWO, THREE, QUORUM, ALL, LOCAL_QUORUM, LOCAL_ONE'",
     "password, p, username: is missing",
+    "passwordFile, p, username: is missing",
+    "certFile, c, needs all of certFile",
   })
   void valueThatCannotBeUsedIsAProblem(String key, String value, String problem) {
     MapSection section = new MapSection(Map.of(key, value));

@@ -3,6 +3,7 @@ package org.raftbroker.storage.cassandra;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.raftbroker.storage.cassandra.Messages.messages;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -11,6 +12,10 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.config.Address;
+import org.raftbroker.localservers.CassandraSettings;
+import org.raftbroker.localservers.LocalCassandra;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
@@ -62,7 +67,7 @@ final class CassandraOutageTest {
       server.stop();
       CassandraArchive during;
       try {
-        during = CassandraArchive.connect(config);
+        during = CassandraServer.connect(config);
         assertFailsInTime(() -> during.message(ORDERS, 1), "Cassandra at");
         assertFailsInTime(() -> before.message(ORDERS, 1), "Cassandra at");
         assertFailsInTime(() -> before.write(MORE, 0), "Cassandra at");
@@ -77,6 +82,36 @@ final class CassandraOutageTest {
           assertThat(archive.read(ORDERS, 1, 3_100, Integer.MAX_VALUE).join().messages())
               .hasSize(3_100);
         }
+      }
+    }
+  }
+
+  /** The driver only retried the address that it had connected to, until the broker restarted. */
+  @Test
+  void returnsToTheContactPointsWhenAllNodesHaveMoved(@TempDir Path directory) {
+    List<CassandraSettings> places =
+        List.of(CassandraSettings.onFreePorts(directory), CassandraSettings.onFreePorts(directory));
+    CassandraConfig config =
+        new CassandraConfig(
+            places.stream().map(place -> new Address("127.0.0.1", place.cqlPort())).toList(),
+            "datacenter1",
+            "moved",
+            1,
+            Consistency.ONE,
+            Credentials.NONE,
+            null,
+            Duration.ofSeconds(30));
+    try (CassandraArchive archive = CassandraServer.connect(config)) {
+      try (LocalCassandra before = LocalCassandra.start(places.get(0))) {
+        archive.create().join();
+        assertThat(archive.write(MORE, 0))
+            .as(before.contactPoint())
+            .succeedsWithin(config.requestTimeout());
+      }
+
+      try (LocalCassandra after = LocalCassandra.start(places.get(1))) {
+        CassandraServer.awaitAnswer(archive);
+        assertThat(archive.message(ORDERS, 3_001).join()).as(after.contactPoint()).isNotNull();
       }
     }
   }

@@ -11,8 +11,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -22,7 +23,10 @@ import org.raftbroker.config.Secret;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.Password;
 import org.raftbroker.testservers.NeedsCassandra;
+import org.raftbroker.time.Scheduler;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.SelfSigned;
 
 /** An archive that cannot be used says why, so that an operator knows what to do. */
@@ -36,7 +40,7 @@ final class CassandraRefusalTest {
   @Test
   void wrongPasswordIsSaidAndNotShown(CassandraServer server) {
     CassandraConfig wrong =
-        server.config("refused", new Credentials("cassandra", new Secret("s3cret")), TIMEOUT);
+        server.config("refused", new Credentials("cassandra", Password.of("s3cret")), TIMEOUT);
 
     String message = awaitRefusal(wrong);
 
@@ -47,25 +51,31 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void withTlsOnlyAServerOfTheAuthorityIsTrusted(CassandraServer server, @TempDir Path directory)
+  void authenticatesBothSidesWithTls(CassandraServer server, @TempDir Path directory)
       throws IOException {
-    Function<Path, CassandraConfig> trusting =
-        ca ->
+    Path pem = server.caFile().resolveSibling("tls.pem");
+    Credentials mutual =
+        new Credentials("cassandra", Password.of("cassandra"), server.caFile(), pem);
+    BiFunction<Path, Credentials, CassandraConfig> trusting =
+        (ca, login) ->
             new CassandraConfig(
                 server.config().contactPoints(),
                 "datacenter1",
                 "shared",
                 0,
                 Consistency.LOCAL_QUORUM,
-                CassandraServer.LOGIN,
+                login,
                 ca,
                 TIMEOUT);
     Path other =
         Files.writeString(
             directory.resolve("ca.crt"), SelfSigned.forLoopback().getCertificatePEM());
 
-    server.archive(trusting.apply(server.caFile())).close();
-    assertThat(awaitRefusal(trusting.apply(other))).contains("cassandra.caFile");
+    server.archive(trusting.apply(server.caFile(), mutual)).close();
+    assertThat(awaitRefusal(trusting.apply(other, mutual))).contains("cassandra.caFile");
+    assertThat(awaitRefusal(trusting.apply(server.caFile(), CassandraServer.LOGIN)))
+        .as("without a client certificate")
+        .contains(server.config().where());
   }
 
   @Test
@@ -162,10 +172,10 @@ final class CassandraRefusalTest {
     CassandraConfig config = server.config();
     List<CassandraArchive> archives = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
-      archives.add(CassandraArchive.connect(config));
+      archives.add(CassandraServer.connect(config));
     }
     try {
-      archives.forEach(CassandraServer::awaitAnswer);
+      archives.stream().map(CassandraArchive::create).toList().forEach(CompletableFuture::join);
 
       archives.get(0).write(messages(ORDERS, 1, 100), 0).join();
 
@@ -177,6 +187,42 @@ final class CassandraRefusalTest {
     }
   }
 
+  /** A node used to create a mistyped keyspace, and then took all archived messages for expired. */
+  @Test
+  void reportsAMissingKeyspaceInsteadOfCreatingIt(CassandraServer server) {
+    try (Scheduler scheduler = SystemScheduler.create("test", 1);
+        CassandraArchive archive =
+            CassandraArchive.connect(
+                server.config("mistyped", CassandraServer.LOGIN, TIMEOUT), scheduler)) {
+      await()
+          .atMost(Duration.ofSeconds(60))
+          .untilAsserted(
+              () ->
+                  assertThat(scheduler.tasks().problems())
+                      .anyMatch(problem -> problem.contains("no archive in keyspace mistyped")));
+
+      assertThat(archive.message(ORDERS, 1)).isCompletedExceptionally();
+    }
+  }
+
+  @Test
+  void readsThePasswordFileForEachConnection(CassandraServer server, @TempDir Path directory)
+      throws IOException {
+    server.archive(server.config("shared", CassandraServer.LOGIN, TIMEOUT)).close();
+    Path file = directory.resolve("password");
+    Credentials login = new Credentials("cassandra", new Password(new Secret(""), file));
+    try (CassandraArchive archive =
+        CassandraServer.connect(server.config("shared", login, TIMEOUT))) {
+      assertThat(failure(archive.create())).contains("cannot read passwordFile " + file);
+      Files.writeString(file, "outdated\n");
+      assertThat(failure(archive.create())).contains("refused the login");
+
+      Files.writeString(file, "cassandra\n");
+
+      CassandraServer.awaitAnswer(archive);
+    }
+  }
+
   @Test
   void closedArchiveSaysSo(CassandraServer server) {
     CassandraArchive archive =
@@ -184,23 +230,19 @@ final class CassandraRefusalTest {
     archive.close();
     archive.close();
 
-    assertThat(failure(archive)).isEqualTo("the archive is closed");
+    assertThat(failure(archive.message(ORDERS, 1))).isEqualTo("the archive is closed");
   }
 
-  /** Returns the error of an archive after it has tried to connect. */
+  /** Returns the error of an archive that a new cluster tries to create. */
   private static String awaitRefusal(CassandraConfig config) {
-    try (CassandraArchive archive = CassandraArchive.connect(config)) {
-      assertThat(failure(archive)).contains("is not connected yet");
-      await()
-          .atMost(Duration.ofSeconds(60))
-          .until(() -> !failure(archive).contains("is not connected yet"));
-      return failure(archive);
+    try (CassandraArchive archive = CassandraServer.connect(config)) {
+      return failure(archive.create());
     }
   }
 
-  private static String failure(CassandraArchive archive) {
+  private static String failure(CompletableFuture<?> request) {
     try {
-      archive.message(ORDERS, 1).get();
+      request.get();
       throw new AssertionError("the archive works");
     } catch (ExecutionException e) {
       Throwable cause = e.getCause();

@@ -1,5 +1,6 @@
 package org.raftbroker.storage.cassandra;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -18,15 +19,16 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.raftbroker.config.Address;
-import org.raftbroker.config.Secret;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.Password;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
+import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.SelfSigned;
 
 /** A real Cassandra that requires a login, and archives that use it. */
 final class CassandraServer implements AutoCloseable {
-  static final Credentials LOGIN = new Credentials("cassandra", new Secret("cassandra"));
+  static final Credentials LOGIN = new Credentials("cassandra", Password.of("cassandra"));
 
   /** Long enough for a busy machine, because these tests do not check its speed. */
   private static final Duration SLOW = Duration.ofSeconds(60);
@@ -77,9 +79,14 @@ final class CassandraServer implements AutoCloseable {
 
   /** Returns a connected archive. */
   CassandraArchive archive(CassandraConfig config) {
-    CassandraArchive archive = CassandraArchive.connect(config);
-    awaitAnswer(archive);
+    CassandraArchive archive = connect(config);
+    // The superuser exists only some seconds after the server has started.
+    await().atMost(SLOW).untilAsserted(() -> assertThat(archive.create()).succeedsWithin(SLOW));
     return archive;
+  }
+
+  static CassandraArchive connect(CassandraConfig config) {
+    return CassandraArchive.connect(config, SystemScheduler.create("test", 1));
   }
 
   static void awaitAnswer(CassandraArchive archive) {

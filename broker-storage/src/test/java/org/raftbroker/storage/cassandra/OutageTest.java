@@ -6,7 +6,6 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -38,14 +37,14 @@ final class OutageTest {
   @Test
   void outageIsLoggedOnceAndItsEndOnce() {
     outage.succeeded();
-    fail("requests", "a");
-    fail("requests", "b");
+    fail("a");
+    fail("b");
     outage.succeeded(); // too early: some requests still fail
-    fail("requests", "c");
+    fail("c");
     nowNanos += TimeUnit.SECONDS.toNanos(5);
     outage.succeeded();
     outage.succeeded();
-    fail("requests", "d");
+    fail("d");
 
     assertThat(logged.list.stream().map(event -> event.getLevel() + " " + event.getMessage()))
         .containsExactly(
@@ -53,20 +52,15 @@ final class OutageTest {
   }
 
   @Test
-  void eachReasonWhyThereIsNoConnectionIsLoggedOnce() {
-    for (String reason : List.of("down", "down", "login", "login")) {
-      fail(reason, reason);
-    }
+  void aNewConnectionEndsTheOutage() {
+    fail("down");
     outage.over();
 
     assertThat(logged.list.stream().map(event -> event.getLevel() + " " + event.getKeyValuePairs()))
-        .containsExactly(
-            "WARN [problem=\"down\"]",
-            "WARN [problem=\"login\"]",
-            "INFO [archive=\"Cassandra at a:1\"]");
+        .containsExactly("WARN [problem=\"down\"]", "INFO [archive=\"Cassandra at a:1\"]");
   }
 
-  private void fail(String trouble, String message) {
-    outage.failed(trouble, new ArchiveException(message));
+  private void fail(String message) {
+    outage.failed(new ArchiveException(message));
   }
 }

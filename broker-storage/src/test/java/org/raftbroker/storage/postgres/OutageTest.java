@@ -2,6 +2,7 @@ package org.raftbroker.storage.postgres;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -17,10 +18,12 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.config.Secret;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.Password;
 import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.tls.SelfSigned;
 import org.slf4j.LoggerFactory;
@@ -33,6 +36,7 @@ import org.slf4j.LoggerFactory;
 @Tag("slow")
 final class OutageTest {
   private static final Incarnation LIFE = new Incarnation(1, 7);
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final PostgresConfig config = TestPostgres.freshConfig(Duration.ofSeconds(2));
 
@@ -125,6 +129,79 @@ final class OutageTest {
       catalog.record(step(3));
       assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(3);
     }
+  }
+
+  @Test
+  void followsARotatedPassword(@TempDir Path directory) throws Exception {
+    String user = createUser();
+    Path file = Files.writeString(directory.resolve("password"), "first\n");
+    try (PostgresCatalog catalog =
+        connect(config.url(), user, new Password(new Secret(""), file))) {
+      catalog.open(0, LIFE, 0);
+
+      TestPostgres.sql("ALTER ROLE " + user + " PASSWORD 'second'");
+      Files.writeString(file, "second\n");
+      disconnect(user);
+
+      await()
+          .atMost(TIMEOUT)
+          .ignoreException(ArchiveException.class)
+          .untilAsserted(() -> catalog.record(step(1)));
+    }
+  }
+
+  /** After a switchover, the pool kept its connections to the old primary for half an hour. */
+  @Test
+  void replacesReadOnlyConnections() throws Exception {
+    String user = createUser();
+    try (PostgresCatalog catalog = connect(config.url(), user, Password.of("first"))) {
+      catalog.open(0, LIFE, 0);
+      TestPostgres.sql("ALTER ROLE " + user + " SET default_transaction_read_only = on");
+      disconnect(user);
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () ->
+                  assertThatThrownBy(() -> catalog.record(step(1)))
+                      .hasMessageContaining("is read-only"));
+
+      TestPostgres.sql("ALTER ROLE " + user + " RESET ALL"); // affects only new sessions
+      catalog.record(step(2));
+
+      assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void worksBehindPgBouncerInTransactionMode() throws Exception {
+    try (PgBouncer pooler = new PgBouncer();
+        PostgresCatalog catalog = connect(pooler.url(), "raftbroker", config.password())) {
+      catalog.open(0, LIFE, 0);
+      for (int index = 1; index <= 10; index++) { // the driver names a statement on its fifth use
+        catalog.record(step(index));
+      }
+
+      assertThat(TestPostgres.sql("SELECT archived_index FROM " + config.schema() + ".shards"))
+          .isEqualTo("10");
+    }
+  }
+
+  private PostgresCatalog connect(String url, String user, Password password) {
+    return new PostgresCatalog(
+        new PostgresConfig(url, user, password, config.schema(), TIMEOUT, TIMEOUT), "ours", 3);
+  }
+
+  private static String createUser() throws SQLException {
+    String user = "broker_" + System.nanoTime();
+    TestPostgres.sql("CREATE ROLE " + user + " LOGIN PASSWORD 'first' IN ROLE raftbroker");
+    return user;
+  }
+
+  private static void disconnect(String user) throws SQLException {
+    TestPostgres.sql(
+        "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = '"
+            + user
+            + "'");
   }
 
   @Test
@@ -244,6 +321,6 @@ final class OutageTest {
   }
 
   private static ArchiveStep step(long index) {
-    return new ArchiveStep(0, LIFE, index, List.of(), List.of(), 0, 1);
+    return new ArchiveStep(0, LIFE, -1, index, List.of(), List.of(), 0, 1);
   }
 }

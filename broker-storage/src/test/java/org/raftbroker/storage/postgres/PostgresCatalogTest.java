@@ -55,7 +55,14 @@ final class PostgresCatalogTest {
 
     catalog.record(
         new ArchiveStep(
-            1, life(1), 42, List.of(orders), List.of(new ReservedRange(ORDERS, 7, 8)), 17, NOW));
+            1,
+            life(1),
+            -1,
+            42,
+            List.of(orders),
+            List.of(new ReservedRange(ORDERS, 7, 8)),
+            17,
+            NOW));
 
     assertThat(catalog.shard(1)).contains(new ArchivedShard(1, 1, 42, NOW, 17, 1));
     assertThat(catalog.subjects(1, "", 10)).containsExactly(orders);
@@ -174,10 +181,10 @@ final class PostgresCatalogTest {
         .as("skipped once")
         .containsExactly(107L);
     assertThatThrownBy(
-            () -> catalog.record(new ArchiveStep(0, second, 1, List.of(), List.of(), 0, NOW)))
+            () -> catalog.record(new ArchiveStep(0, second, -1, 1, List.of(), List.of(), 0, NOW)))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0");
-    catalog.record(new ArchiveStep(0, first, 1, List.of(), List.of(), 0, NOW));
+    catalog.record(new ArchiveStep(0, first, -1, 1, List.of(), List.of(), 0, NOW));
     assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(1);
   }
 
@@ -429,7 +436,7 @@ final class PostgresCatalogTest {
   }
 
   private Object record(long index, List<ArchivedSubject> subjects, ReservedRange... runs) {
-    catalog.record(new ArchiveStep(0, life(1), index, subjects, List.of(runs), 0, NOW));
+    catalog.record(new ArchiveStep(0, life(1), -1, index, subjects, List.of(runs), 0, NOW));
     return index;
   }
 

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.config.MapSection;
-import org.raftbroker.config.Secret;
+import org.raftbroker.storage.Password;
 
 final class PostgresConfigTest {
   @Test
@@ -34,7 +34,7 @@ final class PostgresConfigTest {
             new PostgresConfig(
                 "jdbc:postgresql://db.example.org/broker?sslmode=verify-full",
                 "u",
-                new Secret("p"),
+                Password.of("p"),
                 "other_1",
                 Duration.ofSeconds(5),
                 Duration.ofSeconds(10)));

@@ -12,7 +12,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.config.Secret;
+import org.raftbroker.storage.Password;
 import org.raftbroker.testservers.TestServer;
 import org.raftbroker.testservers.TestServers;
 
@@ -66,12 +66,16 @@ final class TestPostgres {
   static PostgresConfig freshConfig(Duration timeout) {
     String schema = "test_" + System.nanoTime() + "_" + SCHEMAS.incrementAndGet();
     return new PostgresConfig(
-        url("raftbroker"), "raftbroker", new Secret("raftbroker"), schema, timeout, timeout);
+        url("raftbroker"), "raftbroker", Password.of("raftbroker"), schema, timeout, timeout);
   }
 
   static PostgresConfig config(String url, String user, String password, String schema) {
     return new PostgresConfig(
-        url, user, new Secret(password), schema, Duration.ofSeconds(2), Duration.ofSeconds(2));
+        url, user, Password.of(password), schema, Duration.ofSeconds(2), Duration.ofSeconds(2));
+  }
+
+  static int port() {
+    return server().port();
   }
 
   static String url(String database) {

@@ -170,6 +170,8 @@ final class CassandraFiles {
             "  ssl_context_factory:",
             "    class_name: org.apache.cassandra.security.PEMBasedSslContextFactory",
             "  keystore: " + quotedYaml(pem.toString()),
+            "  require_client_auth: true",
+            "  truststore: " + quotedYaml(pem.toString()),
             "");
   }
 

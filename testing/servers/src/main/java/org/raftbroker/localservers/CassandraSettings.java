@@ -7,7 +7,7 @@ import java.nio.file.Path;
  *
  * @param directory for its configuration, data and log; created if it does not exist. A restarted
  *     server keeps the data in it. If it has a {@code tls.pem} with a key and its certificate,
- *     clients may use TLS
+ *     clients may use mutual TLS with the same certificate
  * @param cqlPort port for clients
  * @param storagePort port for other nodes, of which there are none
  * @param jmxPort port for Cassandra's own tools; 0: none

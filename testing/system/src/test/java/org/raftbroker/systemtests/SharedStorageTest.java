@@ -138,9 +138,8 @@ class SharedStorageTest {
               assertThat(catalogRow(subject))
                   .containsEntry("first_id", 8_001L)
                   .containsEntry("max_messages", 2_000L);
-              // Only whole partitions are deleted: 7,168 is the first id of the oldest one that is
-              // still needed.
-              assertThat(rowsInCassandra(subject, 10_000)).isEqualTo(10_000 - 7_167);
+
+              assertThat(rowsInCassandra(subject, 10_000)).isEqualTo(2_000);
             });
 
     update(nodes.client(3), subject, SubjectSettings.newBuilder().setMaxAgeSeconds(1));
