@@ -59,16 +59,23 @@ public record CassandraConfig(
   }
 
   public static CassandraConfig read(ConfigSection yaml) {
-    Path caFile = yaml.path("caFile");
-    return new CassandraConfig(
-        contactPoints(yaml),
-        localDatacenter(yaml),
-        keyspace(yaml),
-        yaml.count("replicationFactor", DEFAULT.replicationFactor, 0, 9),
-        consistency(yaml),
-        credentials(yaml, caFile),
-        caFile,
-        DEFAULT.requestTimeout);
+    CassandraConfig config =
+        new CassandraConfig(
+            contactPoints(yaml),
+            localDatacenter(yaml),
+            keyspace(yaml),
+            yaml.count("replicationFactor", DEFAULT.replicationFactor, 0, 9),
+            consistency(yaml),
+            credentials(yaml),
+            yaml.path("caFile"),
+            DEFAULT.requestTimeout);
+    Path certFile = config.credentials.certFile();
+    Path keyFile = config.credentials.keyFile();
+    if ((certFile != null || keyFile != null)
+        && (certFile == null || keyFile == null || config.caFile == null)) {
+      yaml.problem("certFile", "a client certificate needs all of certFile, keyFile and caFile");
+    }
+    return config;
   }
 
   private static List<Address> contactPoints(ConfigSection yaml) {
@@ -120,16 +127,11 @@ public record CassandraConfig(
     }
   }
 
-  private static Credentials credentials(ConfigSection yaml, @Nullable Path caFile) {
+  private static Credentials credentials(ConfigSection yaml) {
     String username = yaml.text("username", "");
     Password password = Password.read(yaml);
     Path certFile = yaml.path("certFile");
     Path keyFile = yaml.path("keyFile");
-    if ((certFile != null || keyFile != null)
-        && (certFile == null || keyFile == null || caFile == null)) {
-      yaml.problem("certFile", "a client certificate needs all of certFile, keyFile and caFile");
-      return Credentials.NONE;
-    }
     if (username.isEmpty() && !password.equals(Password.NONE)) {
       yaml.problem("username", "is missing, and there is a password");
       return Credentials.NONE;

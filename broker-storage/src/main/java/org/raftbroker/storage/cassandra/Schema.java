@@ -72,12 +72,7 @@ record Schema(CassandraConfig config, CqlSession session) {
    */
   void requireTables() {
     requireDatacenter();
-    if (!tables()
-        .containsAll(
-            TABLES.stream()
-                .filter(table -> table.level == FeatureLevel.FIRST)
-                .map(Table::name)
-                .toList())) {
+    if (!isComplete(tables())) {
       throw new ArchiveException(
           String.format(
               "%s has no archive in keyspace %s; unless this cluster is new and about to create it, correct cassandra.keyspace and cassandra.contactPoints, or restore the keyspace",

@@ -86,8 +86,8 @@ final class PlantedBugsTest {
         "a publish overtakes"),
     A_PATTERN_MISSES_A_SPLIT(
         "broker-engine/src/main/java/org/raftbroker/engine/subscription/pattern/PatternSubscription",
-        "!range(number).equals(range)",
-        "false",
+        "range(range.number()).equals(range)",
+        "true",
         "a subscription goes back"),
     LEASES_STAY_AT_THE_PARENT(
         "broker-engine/src/main/java/org/raftbroker/engine/queue/ShardLink",
