@@ -84,10 +84,14 @@ class DiskFullTest {
     NodeClient other = cluster.client(full % 3 + 1);
     publishLarge(other, 110);
 
-    disks.fill(full, 30 * MIB);
+    // A low disk makes the node drop its log and old snapshots, which can free enough to recover.
     await()
         .atMost(BOUND)
-        .until(() -> cluster.node(full).readiness().contains("disk is nearly full"));
+        .until(
+            () -> {
+              disks.fill(full, 30 * MIB);
+              return cluster.node(full).readiness().contains("disk is nearly full");
+            });
     assertThat(cluster.leaderOf(0)).isNotEqualTo(full);
     publishLarge(other, 30);
     assertThat(disks.freeBytes(full)).as("it is sent nothing more").isGreaterThan(5L * MIB);

@@ -39,8 +39,10 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
     return mount(n).toFile().getUsableSpace();
   }
 
-  /** Takes all of a disk but so many bytes, as another program would. */
+  /** Takes all of a disk but so many bytes, as another program would. May be repeated. */
   void fill(int n, long leftBytes) {
+    Path filler = mount(n).resolve("filler");
+    long excessBytes = Math.max(1, freeBytes(n) - leftBytes);
     // Fails when the disk is full, which is the point.
     Command.run(
         List.of(
@@ -48,8 +50,8 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
             "-c",
             leftBytes == 0
                 ? "cat /dev/zero >>\"$0\" || true"
-                : "fallocate -l " + (freeBytes(n) - leftBytes) + " \"$0\"",
-            mount(n).resolve("filler").toString()));
+                : "fallocate -l " + (filler.toFile().length() + excessBytes) + " \"$0\"",
+            filler.toString()));
   }
 
   void unfill(int n) throws IOException {
