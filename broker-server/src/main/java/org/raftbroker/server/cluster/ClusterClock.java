@@ -60,6 +60,8 @@ public final class ClusterClock implements InstantSource {
   private volatile @Nullable SavedTime beforeRestart;
   private volatile Known known;
   private volatile boolean compared;
+  private volatile boolean wasUnconfirmed;
+  private volatile boolean confirmsDowntime = true;
   private volatile long logAheadMillis;
 
   // Until it is set, each comparison decides the time anew, and other nodes do not rely on it.
@@ -108,6 +110,7 @@ public final class ClusterClock implements InstantSource {
     ClusterTime now = ClusterTime.of(startNanos, own.millis());
     this.beforeRestart = last;
     this.known = new Known(last == null ? now : now.restartFrom(last), 0);
+    this.wasUnconfirmed = !known.time.isConfirmed();
   }
 
   public void start(Scheduler upkeep) {
@@ -118,6 +121,7 @@ public final class ClusterClock implements InstantSource {
   /** Trusts the clock after any downtime, so that a development node starts without delay. */
   public void skipConfirmation() {
     beforeRestart = null;
+    confirmsDowntime = false;
   }
 
   @Override
@@ -154,15 +158,22 @@ public final class ClusterClock implements InstantSource {
   }
 
   private synchronized void establish() {
+    // After a long downtime, a wrong clock that other nodes then adopt would delete messages.
+    Duration alone = wasUnconfirmed ? ClusterTime.HOLD : ALONE;
     if (!compared
-        && nanoClock.getAsLong() - startNanos < ALONE.toNanos()
+        && nanoClock.getAsLong() - startNanos < alone.toNanos()
         && !peers.get().isEmpty()) {
       throw new IllegalStateException("this node's clock is not compared with another one yet");
     }
-    if (!known.time.isConfirmed()) {
+    if (!known.time.isConfirmed() || hasUnseenLog()) {
       throw new IllegalStateException("this node is confirming its clock after a long downtime");
     }
     isEstablished = true;
+  }
+
+  /** Returns whether the node has restored a log whose time no comparison has considered yet. */
+  private boolean hasUnseenLog() {
+    return !isEstablished && confirmsDowntime && beforeRestart == null && logMillis.getAsLong() > 0;
   }
 
   /** Returns the response to another node's comparison. */
@@ -231,6 +242,7 @@ public final class ClusterClock implements InstantSource {
   boolean isDue() {
     return !allAgreed
         || hadProblem
+        || hasUnseenLog()
         || nanoClock.getAsLong() - known.time.nanos() >= REST.toNanos()
         || !ClockVote.agree(millis(), own.millis());
   }
@@ -291,11 +303,15 @@ public final class ClusterClock implements InstantSource {
     if (isIsolated && isEstablished) {
       return; // without responses, the last result stays valid
     }
+    if (beforeRestart == null && confirmsDowntime && newestEntryMillis > 0) {
+      beforeRestart = new SavedTime(newestEntryMillis, 0); // a restored node has saved no time
+    }
     SavedTime last = beforeRestart;
     long pastMillis = Math.max(newestEntryMillis, last == null ? 0 : last.millis());
     long correction = ClockVote.correction(ahead, pastMillis - now);
     ClusterTime time = next(known.time.advance(nanos, now + correction), responses, pastMillis);
     known = new Known(time, correction);
+    wasUnconfirmed |= !time.isConfirmed();
     logAheadMillis = newestEntryMillis - time.millis();
     if (!isIsolated) {
       compared = true;

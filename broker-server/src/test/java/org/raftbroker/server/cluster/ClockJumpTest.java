@@ -141,6 +141,7 @@ final class ClockJumpTest {
     Files.write(directory.resolve("n0"), saved);
 
     startAll();
+    run(Duration.ofSeconds(1));
 
     assertConverged();
   }

@@ -61,6 +61,49 @@ class ClusterClockTest {
     assertThat(clock.stampMillis()).isEqualTo(START + 5_000);
   }
 
+  /** A node that booted first with a wrong clock used to impose its time on the others. */
+  @Test
+  void afterALongDowntimeANodeDoesNotTrustItselfAlone() throws InterruptedException {
+    ownMillis += YEARS;
+    others.replaceAll(millis -> -1L);
+    for (int second = 0; second < 60; second++) {
+      clock.compare();
+      pass(Duration.ofSeconds(1));
+    }
+    assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
+
+    others.replaceAll(millis -> START + 60_000);
+    clock.compare();
+
+    assertThat(clock.stampMillis()).isEqualTo(START + 60_000);
+  }
+
+  /** A clock that was ahead during a restore used to expire the restored messages. */
+  @Test
+  void aRestoredNodeConfirmsAClockThatIsFarAheadOfItsLog(@TempDir Path directory)
+      throws IOException, InterruptedException {
+    long[] logMillis = {0};
+    ownMillis += YEARS;
+    ClusterClock alone =
+        new ClusterClock(
+            () -> Instant.ofEpochMilli(ownMillis),
+            () -> nanos,
+            List::of,
+            peer -> answer(-1),
+            () -> logMillis[0],
+            directory.resolve("time"));
+    alone.compare();
+
+    logMillis[0] = START;
+    assertThatThrownBy(alone::stampMillis).hasMessageContaining("confirming");
+    alone.compare();
+    assertThatThrownBy(alone::stampMillis).hasMessageContaining("confirming");
+
+    ownMillis -= YEARS;
+    alone.compare();
+    assertThat(alone.stampMillis()).isEqualTo(START);
+  }
+
   @Test
   void aClockThatLeapsIsNotBelievedAndSaysSoUntilItIsRight() throws InterruptedException {
     clock.compare();
