@@ -599,4 +599,9 @@ public record Groups(
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> answers.stream().map(CompletableFuture::join).toList());
   }
+
+  /** Returns to how many shards each worker is linked. */
+  public int shardCount() {
+    return leaders.shards().layout().count();
+  }
 }

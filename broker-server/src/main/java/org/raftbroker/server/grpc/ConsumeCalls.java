@@ -239,6 +239,7 @@ final class ConsumeCalls {
 
     /** Counts the leases that the worker has stated, and its settlements in flight. */
     private void countRetained() {
+      meter.spanShards(groups.shardCount());
       meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.unansweredBytes()));
     }
 

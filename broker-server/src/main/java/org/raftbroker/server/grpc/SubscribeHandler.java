@@ -18,6 +18,7 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.Action;
 import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
+import org.raftbroker.server.transport.MeteredCall;
 
 /** Opens subscriptions and passes the events of their transport to them. */
 record SubscribeHandler(
@@ -44,6 +45,7 @@ record SubscribeHandler(
   /** The call of one subscription. Only touched on its event loop. */
   private final class Call extends ServerCall.Listener<Request<SubscribeRequest>> {
     private final StreamOutbound outbound;
+    private final MeteredCall meter = MeteredCall.current();
     private final Caller caller = Authentication.caller();
     private final List<Runnable> onEnd = new ArrayList<>(2);
     private @Nullable Request<SubscribeRequest> request;
@@ -85,6 +87,7 @@ record SubscribeHandler(
       if (SubjectPattern.hasWildcard(message.getSubject())) {
         SubjectPattern pattern = SubjectPattern.of(message.getSubject());
         admit(pattern);
+        meter.spanShards(patterns.shardCount());
         return patterns
             .subscribe(pattern, WireFormat.start(message), message.getProgress(), outbound)
             .thenApply(placed -> new Placed(placed::onReady, placed::cancel));

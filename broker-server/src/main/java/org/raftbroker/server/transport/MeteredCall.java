@@ -19,6 +19,7 @@ public final class MeteredCall {
   // Estimates of the objects of gRPC, Netty and a handler.
   private static final long CALL_BYTES = 4 << 10;
   private static final long FRAME_BYTES = 256;
+  private static final long SHARD_BYTES = 2 << 10;
 
   /** gRPC's flag and length before each message. */
   private static final int PREFIX_BYTES = 5;
@@ -35,6 +36,7 @@ public final class MeteredCall {
   private long headerBytes;
   private long queuedBytes;
   private long retainedBytes;
+  private long shardBytes;
   private long bytes;
   private boolean ended;
 
@@ -102,6 +104,12 @@ public final class MeteredCall {
   /** Sets how many bytes of decoded requests and pending results the handler retains. */
   public void setRetained(long retained) {
     retainedBytes = retained;
+    recount();
+  }
+
+  /** Counts a poll or a link for each shard, which wildcard subscriptions and workers keep. */
+  public void spanShards(int shards) {
+    shardBytes = (shards - 1) * SHARD_BYTES;
     recount();
   }
 
@@ -197,7 +205,10 @@ public final class MeteredCall {
     long delivered =
         isStream ? queuedBytes + retainedBytes : Math.max(requests.start, retainedBytes);
     long unreserved = Math.max(0, responses.bytes() - coveredBytes());
-    long now = ended ? 0 : CALL_BYTES + headerBytes + requests.bytes() + delivered + unreserved;
+    long now =
+        ended
+            ? 0
+            : CALL_BYTES + shardBytes + headerBytes + requests.bytes() + delivered + unreserved;
     share.count(now - bytes);
     bytes = now;
   }

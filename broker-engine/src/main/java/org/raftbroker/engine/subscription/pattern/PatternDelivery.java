@@ -251,6 +251,11 @@ public final class PatternDelivery {
             });
   }
 
+  /** Returns how many shards each subscription polls. */
+  public int shardCount() {
+    return shards.layout().count();
+  }
+
   private synchronized PatternSubscription add(PatternSubscription subscription) {
     if (ended != null) {
       throw ended;
