@@ -358,7 +358,7 @@ final class Database implements AutoCloseable {
     return whileOpen("ask", () -> db.getLongProperty("rocksdb.background-errors") > 0);
   }
 
-  /** Returns the bytes of a range in files, roughly. */
+  /** Returns the bytes of a range in files and write buffers, roughly. */
   long bytes(ColumnFamilyHandle family, byte[] from, byte[] end) {
     return whileOpen(
         "measure",
@@ -366,8 +366,10 @@ final class Database implements AutoCloseable {
           try (Slice lower = new Slice(from);
               Slice upper = new Slice(end)) {
             return db.getApproximateSizes(
-                    family, List.of(new Range(lower, upper)), SizeApproximationFlag.INCLUDE_FILES)[
-                0];
+                    family,
+                    List.of(new Range(lower, upper)),
+                    SizeApproximationFlag.INCLUDE_FILES,
+                    SizeApproximationFlag.INCLUDE_MEMTABLES)[0];
           }
         });
   }

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
@@ -44,6 +45,10 @@ final class GroupRows {
   private static final long MAX_MEASURED_BYTES = 16 << 20;
 
   private final Database db;
+
+  // The bytes of dead letters by prefix and range. Replaced when they change, so that a slow
+  // measurement cannot store an outdated result.
+  private volatile Map<List<Object>, Long> measured = new ConcurrentHashMap<>();
   private final NavigableMap<String, Group> byName = new ConcurrentSkipListMap<>();
   // Never changed, only replaced.
   private volatile PatternIndex<String> namesBySubject;
@@ -104,6 +109,11 @@ final class GroupRows {
 
   /** Implements {@code ShardReader.deadLetterBytes}. */
   long deadLetterBytes(String prefix, HashRange range) {
+    return measured.computeIfAbsent(
+        List.of(prefix, range), key -> measureDeadLetters(prefix, range));
+  }
+
+  private long measureDeadLetters(String prefix, HashRange range) {
     long bytes = 0;
     for (Group group : byName.values()) {
       if (group.patterns().stream()
@@ -165,6 +175,12 @@ final class GroupRows {
     }
     if (hasOtherPatterns) {
       namesBySubject = index();
+    }
+    if (!changes.deadLetters().isEmpty()
+        || !changes.resent().isEmpty()
+        || !changes.endedEpochs().isEmpty()
+        || !changes.endedGroups().isEmpty()) {
+      measured = new ConcurrentHashMap<>();
     }
   }
 
