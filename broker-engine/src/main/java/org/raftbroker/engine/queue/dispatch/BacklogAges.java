@@ -18,6 +18,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.peer.OldestMessage;
 import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.storage.MessageRange;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
@@ -31,6 +32,9 @@ final class BacklogAges {
 
   /** After a group, the next one waits this many times as long as it took. */
   private static final int PAUSE_FACTOR = 10;
+
+  /** Most reads of the archive per bucket of a group; beyond that, the age may be too low. */
+  private static final int MAX_ARCHIVE_READS = 16;
 
   private static final int PAGE = 16;
 
@@ -70,8 +74,9 @@ final class BacklogAges {
       threads.execute(
           () -> {
             wanted.remove(group.epoch());
-            task.run(() -> measure(group));
-            own.complete(null);
+            var unused =
+                task.track(() -> measure(group))
+                    .whenComplete((done, failure) -> own.complete(null));
           });
     }
     return (shared == null ? own : shared).copy();
@@ -104,7 +109,7 @@ final class BacklogAges {
       long beginNanos = threads.nanoTime();
       var unused =
           CompletableFuture.completedFuture(next)
-              .thenAccept(this::measure)
+              .thenCompose(this::measure)
               .whenComplete(
                   (done, thrown) ->
                       threads.schedule(
@@ -118,51 +123,71 @@ final class BacklogAges {
   }
 
   /** The index has lower bounds, so this reads on until no entry can be older than the best. */
-  private void measure(Group group) {
+  private CompletableFuture<Void> measure(Group group) {
     long nowMillis = clock.millis();
-    long oldestMillis = nowMillis;
-    String subject = "";
+    CompletableFuture<Due> oldest = CompletableFuture.completedFuture(new Due("", nowMillis));
+    long oldestMillis = nowMillis; // without the reads of the archive, which are still in flight
     for (int bucket = 0; bucket < group.buckets(); bucket++) {
       Pending from = Pending.start(group.epoch(), bucket);
-      while (from != null && from.dueMillis() < oldestMillis) {
+      int reads = 0;
+      while (from != null && from.dueMillis() < oldestMillis && reads < MAX_ARCHIVE_READS) {
         List<Pending> page = shard.reader().pending(from, PAGE + 1);
         for (Pending pending : page.subList(0, Math.min(PAGE, page.size()))) {
-          long dueMillis =
-              pending.dueMillis() < oldestMillis ? dueMillis(group, pending) : oldestMillis;
-          if (dueMillis < oldestMillis) {
-            oldestMillis = dueMillis;
-            subject = pending.subject().name();
+          if (pending.dueMillis() < oldestMillis && reads < MAX_ARCHIVE_READS) {
+            CompletableFuture<Due> due = due(group, pending);
+            if (due.isDone()) {
+              oldestMillis = Math.min(oldestMillis, due.join().millis);
+            } else {
+              reads++;
+            }
+            oldest =
+                oldest.thenCombine(due, (best, next) -> next.millis < best.millis ? next : best);
           }
         }
         from = page.size() > PAGE ? page.get(PAGE) : null;
       }
     }
-    byEpoch.put(
-        group.epoch(),
-        OldestMessage.newBuilder()
-            .setAgeMillis(nowMillis - oldestMillis)
-            .setSubject(subject)
-            .build());
+    return oldest.thenAccept(
+        due ->
+            byEpoch.put(
+                group.epoch(),
+                OldestMessage.newBuilder()
+                    .setAgeMillis(nowMillis - due.millis)
+                    .setSubject(due.subject)
+                    .build()));
   }
 
-  /** Returns since when a subject's first unsettled message has been due. */
-  private long dueMillis(Group group, Pending pending) {
+  /** Since when a subject's first unsettled message has been due. */
+  private record Due(String subject, long millis) {}
+
+  private CompletableFuture<Due> due(Group group, Pending pending) {
     Subject subject = pending.subject();
     Cursor cursor = shard.reader().cursor(group, subject);
-    long firstId =
+    CompletableFuture<Long> firstId =
         cursor.isStarted()
-            ? cursor.firstId()
-            : shard.firstIdHere(subject, group.startMillis()).join();
-    StoredMessage stored = shard.reader().message(subject, firstId);
-    long dueMillis = pending.dueMillis();
-    for (StoredMessage first :
-        stored != null ? List.of(stored) : shard.readHere(subject, firstId, 1).join().messages()) {
-      dueMillis = Math.max(dueMillis, MessageFrame.publishedAtMillis(first.frame()));
-      // In an unordered group, later messages do not wait for a delayed one.
-      if (group.isOrdered()) {
-        dueMillis = Math.max(dueMillis, MessageFrame.deliverAtMillis(first.frame()));
-      }
-    }
-    return dueMillis;
+            ? CompletableFuture.completedFuture(cursor.firstId())
+            : shard.firstIdHere(subject, group.startMillis());
+    return (firstId.isDone()
+            ? firstId.thenCompose(id -> read(subject, id))
+            : firstId.thenComposeAsync(id -> read(subject, id), threads))
+        .thenApply(
+            messages -> {
+              long dueMillis = pending.dueMillis();
+              for (StoredMessage first : messages) {
+                dueMillis = Math.max(dueMillis, MessageFrame.publishedAtMillis(first.frame()));
+                // In an unordered group, later messages do not wait for a delayed one.
+                if (group.isOrdered()) {
+                  dueMillis = Math.max(dueMillis, MessageFrame.deliverAtMillis(first.frame()));
+                }
+              }
+              return new Due(subject.name(), dueMillis);
+            });
+  }
+
+  private CompletableFuture<List<StoredMessage>> read(Subject subject, long fromId) {
+    StoredMessage stored = shard.reader().message(subject, fromId);
+    return stored != null
+        ? CompletableFuture.completedFuture(List.of(stored))
+        : shard.readHere(subject, fromId, 1).thenApply(MessageRange::messages);
   }
 }
