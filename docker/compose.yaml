@@ -54,6 +54,8 @@ x-broker: &broker
 
 x-broker-environment: &broker-environment
   BROKER_ARCHIVE_ENABLED: ${BROKER_ARCHIVE_ENABLED:-false}
+  # One Cassandra node holds the only copy of evicted messages. Use three in production.
+  BROKER_CASSANDRA_REPLICATIONFACTOR: "1"
   # The default is safe only if you are the only user of this machine. Otherwise set the variable before the first start, because
   # PostgreSQL reads its password only when it creates its database.
   BROKER_POSTGRES_PASSWORD: ${BROKER_POSTGRES_PASSWORD:-local_only}

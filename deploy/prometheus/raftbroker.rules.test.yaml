@@ -382,6 +382,36 @@ tests:
               description: "Two clusters share one name, and may assign the same message IDs."
               runbook: "docs/operations.md#cluster-ids-differ"
       - {alertname: RaftBrokerClusterIdsDiffer, eval_time: 20m, exp_alerts: []}
+  - name: "RaftBrokerArchiveLostMessages: fires while the condition lasts"
+    interval: 1m
+    input_series:
+      - {series: 'broker_archive_lost_messages{job="raftbroker", instance="n1:1"}', values: '0x5 4x10 0x10'}
+    alert_rule_test:
+      - {alertname: RaftBrokerArchiveLostMessages, eval_time: 6m, exp_alerts: []}
+      - alertname: RaftBrokerArchiveLostMessages
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: page, job: raftbroker}
+            exp_annotations:
+              summary: "Cassandra does not return archived messages of raftbroker"
+              description: "Reads of these messages fail, and groups wait. Run brokerctl storage check to list them."
+              runbook: "docs/databases.md#lost-messages"
+      - {alertname: RaftBrokerArchiveLostMessages, eval_time: 20m, exp_alerts: []}
+  - name: "RaftBrokerArchiveUnderReplicated: fires while the condition lasts"
+    interval: 1m
+    input_series:
+      - {series: 'broker_archive_under_replicated{job="raftbroker", instance="n1:1"}', values: '0x5 1x15 0x10'}
+    alert_rule_test:
+      - {alertname: RaftBrokerArchiveUnderReplicated, eval_time: 12m, exp_alerts: []}
+      - alertname: RaftBrokerArchiveUnderReplicated
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker}
+            exp_annotations:
+              summary: "The keyspace of raftbroker keeps too few copies"
+              description: "The nodes evict nothing, so their disks will fill."
+              runbook: "docs/databases.md#replication"
+      - {alertname: RaftBrokerArchiveUnderReplicated, eval_time: 25m, exp_alerts: []}
   - name: "RaftBrokerClocksJumped: fires while the condition lasts"
     interval: 1m
     input_series:

@@ -462,6 +462,24 @@ groups:
           summary: The disk of {{ $labels.instance }} is almost full
           description: "{{ $value | humanizePercentage }} are free above the reserve. At the reserve, publishes are refused."
           runbook: docs/operations.md#the-disk-is-full
+      - alert: RaftBrokerArchiveLostMessages
+        expr: max by (job) (broker_archive_lost_messages) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: Cassandra does not return archived messages of {{ $labels.job }}
+          description: Reads of these messages fail, and groups wait. Run brokerctl storage check to list them.
+          runbook: docs/databases.md#lost-messages
+      - alert: RaftBrokerArchiveUnderReplicated
+        expr: max by (job) (broker_archive_under_replicated) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The keyspace of {{ $labels.job }} keeps too few copies
+          description: The nodes evict nothing, so their disks will fill.
+          runbook: docs/databases.md#replication
       # An eighth of the default of archive.maxBacklogBytes.
       - alert: RaftBrokerArchiveBacklogGrows
         expr: (job:broker_archive_backlog_bytes:max > 1024 * 1024 * 1024) and (deriv(job:broker_archive_backlog_bytes:max[30m]) > 0)

@@ -50,6 +50,7 @@ nav:
       - security.md
       - operations.md
       - Upgrade: upgrade.md
+      - databases.md
       - backup.md
       - disaster.md
       - kubernetes.md

@@ -389,6 +389,8 @@ def production(installation):
     start_databases()
     page("namespace")
     page("passwords", password="raftbroker")
+    # This Cassandra has one node.
+    shell("""kubectl -n raftbroker patch secret broker-secrets --patch '{"stringData": {"BROKER_CASSANDRA_REPLICATIONFACTOR": "1"}}'""")
     installation.apply(PAGE[f"{installation.tool} production file"])
     start_application()
     page("monitoring")

@@ -1822,7 +1822,7 @@ type SubjectDescription struct {
 	FirstId int64 `protobuf:"varint,4,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
 	// Messages from first_id on. Includes expired ones until first_id is above them.
 	Messages int64 `protobuf:"varint,5,opt,name=messages,proto3" json:"messages,omitempty"`
-	// Messages that are in the nodes' own stores. They leave the stores when they are removed or archived.
+	// Messages that are in the nodes' own stores. They leave the stores when they are removed, or evicted some time after they were archived.
 	StoredMessages int64 `protobuf:"varint,6,opt,name=stored_messages,json=storedMessages,proto3" json:"stored_messages,omitempty"`
 	StoredBytes    int64 `protobuf:"varint,7,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`
 	// Every message up to this id is in the archive or has expired. 0 without an archive.
@@ -4844,7 +4844,7 @@ type Tenant struct {
 	MessagesPerSecond *int64 `protobuf:"varint,3,opt,name=messages_per_second,json=messagesPerSecond,proto3,oneof" json:"messages_per_second,omitempty"`
 	// The size of these requests, at each node.
 	BytesPerSecond *int64 `protobuf:"varint,4,opt,name=bytes_per_second,json=bytesPerSecond,proto3,oneof" json:"bytes_per_second,omitempty"`
-	// The sum of the subjects' stored_bytes.
+	// The sum of the subjects' stored_bytes, without local copies of archived messages.
 	MaxStoredBytes *int64 `protobuf:"varint,5,opt,name=max_stored_bytes,json=maxStoredBytes,proto3,oneof" json:"max_stored_bytes,omitempty"`
 	// At most 100,000.
 	MaxSubjects *int64 `protobuf:"varint,6,opt,name=max_subjects,json=maxSubjects,proto3,oneof" json:"max_subjects,omitempty"`
@@ -5952,6 +5952,484 @@ func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
 	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
 }
 
+type CheckStorageRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckStorageRequest) Reset() {
+	*x = CheckStorageRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckStorageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckStorageRequest) ProtoMessage() {}
+
+func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckStorageRequest.ProtoReflect.Descriptor instead.
+func (*CheckStorageRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
+}
+
+type CheckStorageResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Checks        []*StorageCheck        `protobuf:"bytes,1,rep,name=checks,proto3" json:"checks,omitempty"`
+	Shards        []*ShardStorage        `protobuf:"bytes,2,rep,name=shards,proto3" json:"shards,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckStorageResponse) Reset() {
+	*x = CheckStorageResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckStorageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckStorageResponse) ProtoMessage() {}
+
+func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckStorageResponse.ProtoReflect.Descriptor instead.
+func (*CheckStorageResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *CheckStorageResponse) GetChecks() []*StorageCheck {
+	if x != nil {
+		return x.Checks
+	}
+	return nil
+}
+
+func (x *CheckStorageResponse) GetShards() []*ShardStorage {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+type StorageCheck struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What was checked, such as "cassandra replication".
+	Name   string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Passed bool   `protobuf:"varint,2,opt,name=passed,proto3" json:"passed,omitempty"`
+	// What was found; after a failure also how to correct it.
+	Detail        string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StorageCheck) Reset() {
+	*x = StorageCheck{}
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StorageCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StorageCheck) ProtoMessage() {}
+
+func (x *StorageCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StorageCheck.ProtoReflect.Descriptor instead.
+func (*StorageCheck) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *StorageCheck) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StorageCheck) GetPassed() bool {
+	if x != nil {
+		return x.Passed
+	}
+	return false
+}
+
+func (x *StorageCheck) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+type ShardStorage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Shard int32                  `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// Whether this node is comparing the shard with Cassandra, and copying what Cassandra lacks.
+	Resynchronizing bool `protobuf:"varint,2,opt,name=resynchronizing,proto3" json:"resynchronizing,omitempty"`
+	// The progress of the resynchronization: the size of the messages that were compared, and of those that were copied.
+	VerifiedBytes int64 `protobuf:"varint,3,opt,name=verified_bytes,json=verifiedBytes,proto3" json:"verified_bytes,omitempty"`
+	CopiedBytes   int64 `protobuf:"varint,4,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
+	// Messages that Cassandra does not return and that no node has, as far as they have been found.
+	LostMessages int64 `protobuf:"varint,5,opt,name=lost_messages,json=lostMessages,proto3" json:"lost_messages,omitempty"`
+	// The first 1,000 ranges of these messages.
+	Lost          []*MessageIdRange `protobuf:"bytes,6,rep,name=lost,proto3" json:"lost,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShardStorage) Reset() {
+	*x = ShardStorage{}
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShardStorage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShardStorage) ProtoMessage() {}
+
+func (x *ShardStorage) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShardStorage.ProtoReflect.Descriptor instead.
+func (*ShardStorage) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
+}
+
+func (x *ShardStorage) GetShard() int32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *ShardStorage) GetResynchronizing() bool {
+	if x != nil {
+		return x.Resynchronizing
+	}
+	return false
+}
+
+func (x *ShardStorage) GetVerifiedBytes() int64 {
+	if x != nil {
+		return x.VerifiedBytes
+	}
+	return 0
+}
+
+func (x *ShardStorage) GetCopiedBytes() int64 {
+	if x != nil {
+		return x.CopiedBytes
+	}
+	return 0
+}
+
+func (x *ShardStorage) GetLostMessages() int64 {
+	if x != nil {
+		return x.LostMessages
+	}
+	return 0
+}
+
+func (x *ShardStorage) GetLost() []*MessageIdRange {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
+type MessageIdRange struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	FromId  int64                  `protobuf:"varint,2,opt,name=from_id,json=fromId,proto3" json:"from_id,omitempty"`
+	// Inclusive.
+	ToId          int64 `protobuf:"varint,3,opt,name=to_id,json=toId,proto3" json:"to_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MessageIdRange) Reset() {
+	*x = MessageIdRange{}
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MessageIdRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MessageIdRange) ProtoMessage() {}
+
+func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MessageIdRange.ProtoReflect.Descriptor instead.
+func (*MessageIdRange) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *MessageIdRange) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *MessageIdRange) GetFromId() int64 {
+	if x != nil {
+		return x.FromId
+	}
+	return 0
+}
+
+func (x *MessageIdRange) GetToId() int64 {
+	if x != nil {
+		return x.ToId
+	}
+	return 0
+}
+
+type DescribeSchemaRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeSchemaRequest) Reset() {
+	*x = DescribeSchemaRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeSchemaRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeSchemaRequest) ProtoMessage() {}
+
+func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeSchemaRequest.ProtoReflect.Descriptor instead.
+func (*DescribeSchemaRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
+}
+
+type DescribeSchemaResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For cqlsh.
+	Cql string `protobuf:"bytes,1,opt,name=cql,proto3" json:"cql,omitempty"`
+	// For psql.
+	Sql           string `protobuf:"bytes,2,opt,name=sql,proto3" json:"sql,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeSchemaResponse) Reset() {
+	*x = DescribeSchemaResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeSchemaResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeSchemaResponse) ProtoMessage() {}
+
+func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeSchemaResponse.ProtoReflect.Descriptor instead.
+func (*DescribeSchemaResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *DescribeSchemaResponse) GetCql() string {
+	if x != nil {
+		return x.Cql
+	}
+	return ""
+}
+
+func (x *DescribeSchemaResponse) GetSql() string {
+	if x != nil {
+		return x.Sql
+	}
+	return ""
+}
+
+type SkipLostMessagesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Range         *MessageIdRange        `protobuf:"bytes,1,opt,name=range,proto3" json:"range,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SkipLostMessagesRequest) Reset() {
+	*x = SkipLostMessagesRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SkipLostMessagesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SkipLostMessagesRequest) ProtoMessage() {}
+
+func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SkipLostMessagesRequest.ProtoReflect.Descriptor instead.
+func (*SkipLostMessagesRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *SkipLostMessagesRequest) GetRange() *MessageIdRange {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
+type SkipLostMessagesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many messages were skipped. Repeat the call for a range whose messages have many different lifetimes.
+	Skipped       int64 `protobuf:"varint,1,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SkipLostMessagesResponse) Reset() {
+	*x = SkipLostMessagesResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SkipLostMessagesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SkipLostMessagesResponse) ProtoMessage() {}
+
+func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SkipLostMessagesResponse.ProtoReflect.Descriptor instead.
+func (*SkipLostMessagesResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *SkipLostMessagesResponse) GetSkipped() int64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
 var File_raftbroker_admin_proto protoreflect.FileDescriptor
 
 const file_raftbroker_admin_proto_rawDesc = "" +
@@ -6400,7 +6878,34 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\acontent\x18\x03 \x01(\fR\acontent\"8\n" +
 	"\x13RecordBackupRequest\x12!\n" +
 	"\funtil_millis\x18\x01 \x01(\x03R\vuntilMillis\"\x16\n" +
-	"\x14RecordBackupResponse*\x99\x01\n" +
+	"\x14RecordBackupResponse\"\x15\n" +
+	"\x13CheckStorageRequest\"~\n" +
+	"\x14CheckStorageResponse\x122\n" +
+	"\x06checks\x18\x01 \x03(\v2\x1a.broker.admin.StorageCheckR\x06checks\x122\n" +
+	"\x06shards\x18\x02 \x03(\v2\x1a.broker.admin.ShardStorageR\x06shards\"R\n" +
+	"\fStorageCheck\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06passed\x18\x02 \x01(\bR\x06passed\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\"\xef\x01\n" +
+	"\fShardStorage\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12(\n" +
+	"\x0fresynchronizing\x18\x02 \x01(\bR\x0fresynchronizing\x12%\n" +
+	"\x0everified_bytes\x18\x03 \x01(\x03R\rverifiedBytes\x12!\n" +
+	"\fcopied_bytes\x18\x04 \x01(\x03R\vcopiedBytes\x12#\n" +
+	"\rlost_messages\x18\x05 \x01(\x03R\flostMessages\x120\n" +
+	"\x04lost\x18\x06 \x03(\v2\x1c.broker.admin.MessageIdRangeR\x04lost\"X\n" +
+	"\x0eMessageIdRange\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12\x17\n" +
+	"\afrom_id\x18\x02 \x01(\x03R\x06fromId\x12\x13\n" +
+	"\x05to_id\x18\x03 \x01(\x03R\x04toId\"\x17\n" +
+	"\x15DescribeSchemaRequest\"<\n" +
+	"\x16DescribeSchemaResponse\x12\x10\n" +
+	"\x03cql\x18\x01 \x01(\tR\x03cql\x12\x10\n" +
+	"\x03sql\x18\x02 \x01(\tR\x03sql\"M\n" +
+	"\x17SkipLostMessagesRequest\x122\n" +
+	"\x05range\x18\x01 \x01(\v2\x1c.broker.admin.MessageIdRangeR\x05range\"4\n" +
+	"\x18SkipLostMessagesResponse\x12\x18\n" +
+	"\askipped\x18\x01 \x01(\x03R\askipped*\x99\x01\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aPUBLISH\x10\x01\x12\r\n" +
@@ -6413,7 +6918,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\aMONITOR\x10\a\x12\v\n" +
 	"\aCONSUME\x10\b\x12\n" +
 	"\n" +
-	"\x06BACKUP\x10\t2\xfc\x17\n" +
+	"\x06BACKUP\x10\t2\x93\x1a\n" +
 	"\x05Admin\x12P\n" +
 	"\fDescribeNode\x12!.broker.admin.DescribeNodeRequest\x1a\x1d.broker.admin.NodeDescription\x12g\n" +
 	"\x12TransferLeadership\x12'.broker.admin.TransferLeadershipRequest\x1a(.broker.admin.TransferLeadershipResponse\x12d\n" +
@@ -6450,7 +6955,10 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\x0eReadCheckpoint\x12#.broker.admin.ReadCheckpointRequest\x1a$.broker.admin.ReadCheckpointResponse\x12a\n" +
 	"\x10DeleteCheckpoint\x12%.broker.admin.DeleteCheckpointRequest\x1a&.broker.admin.DeleteCheckpointResponse\x12F\n" +
 	"\aReadLog\x12\x1c.broker.admin.ReadLogRequest\x1a\x1d.broker.admin.ReadLogResponse\x12U\n" +
-	"\fRecordBackup\x12!.broker.admin.RecordBackupRequest\x1a\".broker.admin.RecordBackupResponseBM\n" +
+	"\fRecordBackup\x12!.broker.admin.RecordBackupRequest\x1a\".broker.admin.RecordBackupResponse\x12U\n" +
+	"\fCheckStorage\x12!.broker.admin.CheckStorageRequest\x1a\".broker.admin.CheckStorageResponse\x12[\n" +
+	"\x0eDescribeSchema\x12#.broker.admin.DescribeSchemaRequest\x1a$.broker.admin.DescribeSchemaResponse\x12a\n" +
+	"\x10SkipLostMessages\x12%.broker.admin.SkipLostMessagesRequest\x1a&.broker.admin.SkipLostMessagesResponseBM\n" +
 	"\x1aorg.raftbroker.proto.adminB\n" +
 	"AdminProtoP\x01Z!raftbroker.org/broker/admin;adminb\x06proto3"
 
@@ -6467,7 +6975,7 @@ func file_raftbroker_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
+var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
 var file_raftbroker_admin_proto_goTypes = []any{
 	(Action)(0),                        // 0: broker.admin.Action
 	(Member_State)(0),                  // 1: broker.admin.Member.State
@@ -6558,7 +7066,16 @@ var file_raftbroker_admin_proto_goTypes = []any{
 	(*CommittedEntry)(nil),             // 86: broker.admin.CommittedEntry
 	(*RecordBackupRequest)(nil),        // 87: broker.admin.RecordBackupRequest
 	(*RecordBackupResponse)(nil),       // 88: broker.admin.RecordBackupResponse
-	nil,                                // 89: broker.admin.DeadLetter.HeadersEntry
+	(*CheckStorageRequest)(nil),        // 89: broker.admin.CheckStorageRequest
+	(*CheckStorageResponse)(nil),       // 90: broker.admin.CheckStorageResponse
+	(*StorageCheck)(nil),               // 91: broker.admin.StorageCheck
+	(*ShardStorage)(nil),               // 92: broker.admin.ShardStorage
+	(*MessageIdRange)(nil),             // 93: broker.admin.MessageIdRange
+	(*DescribeSchemaRequest)(nil),      // 94: broker.admin.DescribeSchemaRequest
+	(*DescribeSchemaResponse)(nil),     // 95: broker.admin.DescribeSchemaResponse
+	(*SkipLostMessagesRequest)(nil),    // 96: broker.admin.SkipLostMessagesRequest
+	(*SkipLostMessagesResponse)(nil),   // 97: broker.admin.SkipLostMessagesResponse
+	nil,                                // 98: broker.admin.DeadLetter.HeadersEntry
 }
 var file_raftbroker_admin_proto_depIdxs = []int32{
 	9,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
@@ -6592,7 +7109,7 @@ var file_raftbroker_admin_proto_depIdxs = []int32{
 	33, // 28: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
 	34, // 29: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
 	59, // 30: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
-	89, // 31: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
+	98, // 31: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
 	62, // 32: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
 	69, // 33: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
 	70, // 34: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
@@ -6605,81 +7122,91 @@ var file_raftbroker_admin_proto_depIdxs = []int32{
 	0,  // 41: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
 	79, // 42: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
 	86, // 43: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
-	4,  // 44: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
-	20, // 45: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
-	11, // 46: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
-	14, // 47: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
-	18, // 48: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
-	24, // 49: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
-	25, // 50: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
-	27, // 51: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
-	28, // 52: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
-	29, // 53: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
-	31, // 54: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
-	53, // 55: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
-	54, // 56: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
-	56, // 57: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
-	57, // 58: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
-	58, // 59: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
-	60, // 60: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
-	36, // 61: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
-	40, // 62: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
-	63, // 63: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
-	65, // 64: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	65, // 65: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	65, // 66: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	43, // 67: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
-	47, // 68: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
-	49, // 69: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
-	51, // 70: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
-	72, // 71: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
-	73, // 72: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
-	75, // 73: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
-	77, // 74: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
-	80, // 75: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
-	82, // 76: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
-	84, // 77: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
-	87, // 78: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
-	5,  // 79: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
-	21, // 80: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
-	12, // 81: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
-	15, // 82: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
-	15, // 83: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
-	23, // 84: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
-	26, // 85: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
-	23, // 86: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
-	23, // 87: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
-	30, // 88: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
-	32, // 89: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
-	35, // 90: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
-	55, // 91: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
-	35, // 92: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
-	35, // 93: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
-	35, // 94: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
-	61, // 95: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
-	37, // 96: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
-	41, // 97: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
-	64, // 98: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
-	62, // 99: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
-	66, // 100: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
-	67, // 101: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
-	44, // 102: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
-	48, // 103: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
-	50, // 104: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
-	52, // 105: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
-	68, // 106: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
-	74, // 107: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
-	76, // 108: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
-	78, // 109: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
-	81, // 110: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
-	83, // 111: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
-	85, // 112: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
-	88, // 113: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
-	79, // [79:114] is the sub-list for method output_type
-	44, // [44:79] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	91, // 44: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
+	92, // 45: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
+	93, // 46: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
+	93, // 47: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
+	4,  // 48: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
+	20, // 49: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
+	11, // 50: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
+	14, // 51: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
+	18, // 52: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
+	24, // 53: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
+	25, // 54: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
+	27, // 55: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
+	28, // 56: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
+	29, // 57: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
+	31, // 58: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
+	53, // 59: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
+	54, // 60: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
+	56, // 61: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
+	57, // 62: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
+	58, // 63: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
+	60, // 64: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
+	36, // 65: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
+	40, // 66: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
+	63, // 67: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
+	65, // 68: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	65, // 69: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	65, // 70: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	43, // 71: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
+	47, // 72: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
+	49, // 73: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
+	51, // 74: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
+	72, // 75: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
+	73, // 76: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
+	75, // 77: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
+	77, // 78: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
+	80, // 79: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
+	82, // 80: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
+	84, // 81: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
+	87, // 82: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
+	89, // 83: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
+	94, // 84: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
+	96, // 85: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
+	5,  // 86: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
+	21, // 87: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
+	12, // 88: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
+	15, // 89: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
+	15, // 90: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
+	23, // 91: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
+	26, // 92: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
+	23, // 93: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
+	23, // 94: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
+	30, // 95: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
+	32, // 96: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
+	35, // 97: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
+	55, // 98: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
+	35, // 99: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
+	35, // 100: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
+	35, // 101: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
+	61, // 102: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
+	37, // 103: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
+	41, // 104: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
+	64, // 105: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
+	62, // 106: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
+	66, // 107: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
+	67, // 108: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
+	44, // 109: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
+	48, // 110: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
+	50, // 111: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
+	52, // 112: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
+	68, // 113: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
+	74, // 114: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
+	76, // 115: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
+	78, // 116: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
+	81, // 117: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
+	83, // 118: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
+	85, // 119: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
+	88, // 120: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
+	90, // 121: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
+	95, // 122: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
+	97, // 123: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
+	86, // [86:124] is the sub-list for method output_type
+	48, // [48:86] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_admin_proto_init() }
@@ -6722,7 +7249,7 @@ func file_raftbroker_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_admin_proto_rawDesc), len(file_raftbroker_admin_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   86,
+			NumMessages:   95,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -56,6 +56,9 @@ const (
 	Admin_DeleteCheckpoint_FullMethodName   = "/broker.admin.Admin/DeleteCheckpoint"
 	Admin_ReadLog_FullMethodName            = "/broker.admin.Admin/ReadLog"
 	Admin_RecordBackup_FullMethodName       = "/broker.admin.Admin/RecordBackup"
+	Admin_CheckStorage_FullMethodName       = "/broker.admin.Admin/CheckStorage"
+	Admin_DescribeSchema_FullMethodName     = "/broker.admin.Admin/DescribeSchema"
+	Admin_SkipLostMessages_FullMethodName   = "/broker.admin.Admin/SkipLostMessages"
 )
 
 // AdminClient is the client API for Admin service.
@@ -151,6 +154,14 @@ type AdminClient interface {
 	ReadLog(ctx context.Context, in *ReadLogRequest, opts ...grpc.CallOption) (*ReadLogResponse, error)
 	// Records up to which time a backup can restore the cluster. Every node exports the latest such time as a metric.
 	RecordBackup(ctx context.Context, in *RecordBackupRequest, opts ...grpc.CallOption) (*RecordBackupResponse, error)
+	// Checks this node's access to Cassandra and PostgreSQL, and reports resynchronizations and lost messages. The leader of a shard
+	// knows the most about it. Fails with ARCHIVE_DISABLED on a node without an archive, as do the next two calls.
+	CheckStorage(ctx context.Context, in *CheckStorageRequest, opts ...grpc.CallOption) (*CheckStorageResponse, error)
+	// Returns the scripts with which an administrator prepares both databases for users without schema privileges.
+	DescribeSchema(ctx context.Context, in *DescribeSchemaRequest, opts ...grpc.CallOption) (*DescribeSchemaResponse, error)
+	// Gives up messages that Cassandra has lost, so that subscribers and groups continue after them. This cannot be undone. It stops
+	// before the first message of the range that Cassandra has, and never affects a message that the nodes still have.
+	SkipLostMessages(ctx context.Context, in *SkipLostMessagesRequest, opts ...grpc.CallOption) (*SkipLostMessagesResponse, error)
 }
 
 type adminClient struct {
@@ -511,6 +522,36 @@ func (c *adminClient) RecordBackup(ctx context.Context, in *RecordBackupRequest,
 	return out, nil
 }
 
+func (c *adminClient) CheckStorage(ctx context.Context, in *CheckStorageRequest, opts ...grpc.CallOption) (*CheckStorageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckStorageResponse)
+	err := c.cc.Invoke(ctx, Admin_CheckStorage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) DescribeSchema(ctx context.Context, in *DescribeSchemaRequest, opts ...grpc.CallOption) (*DescribeSchemaResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DescribeSchemaResponse)
+	err := c.cc.Invoke(ctx, Admin_DescribeSchema_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) SkipLostMessages(ctx context.Context, in *SkipLostMessagesRequest, opts ...grpc.CallOption) (*SkipLostMessagesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SkipLostMessagesResponse)
+	err := c.cc.Invoke(ctx, Admin_SkipLostMessages_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AdminServer is the server API for Admin service.
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
@@ -604,6 +645,14 @@ type AdminServer interface {
 	ReadLog(context.Context, *ReadLogRequest) (*ReadLogResponse, error)
 	// Records up to which time a backup can restore the cluster. Every node exports the latest such time as a metric.
 	RecordBackup(context.Context, *RecordBackupRequest) (*RecordBackupResponse, error)
+	// Checks this node's access to Cassandra and PostgreSQL, and reports resynchronizations and lost messages. The leader of a shard
+	// knows the most about it. Fails with ARCHIVE_DISABLED on a node without an archive, as do the next two calls.
+	CheckStorage(context.Context, *CheckStorageRequest) (*CheckStorageResponse, error)
+	// Returns the scripts with which an administrator prepares both databases for users without schema privileges.
+	DescribeSchema(context.Context, *DescribeSchemaRequest) (*DescribeSchemaResponse, error)
+	// Gives up messages that Cassandra has lost, so that subscribers and groups continue after them. This cannot be undone. It stops
+	// before the first message of the range that Cassandra has, and never affects a message that the nodes still have.
+	SkipLostMessages(context.Context, *SkipLostMessagesRequest) (*SkipLostMessagesResponse, error)
 	mustEmbedUnimplementedAdminServer()
 }
 
@@ -718,6 +767,15 @@ func (UnimplementedAdminServer) ReadLog(context.Context, *ReadLogRequest) (*Read
 }
 func (UnimplementedAdminServer) RecordBackup(context.Context, *RecordBackupRequest) (*RecordBackupResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RecordBackup not implemented")
+}
+func (UnimplementedAdminServer) CheckStorage(context.Context, *CheckStorageRequest) (*CheckStorageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckStorage not implemented")
+}
+func (UnimplementedAdminServer) DescribeSchema(context.Context, *DescribeSchemaRequest) (*DescribeSchemaResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DescribeSchema not implemented")
+}
+func (UnimplementedAdminServer) SkipLostMessages(context.Context, *SkipLostMessagesRequest) (*SkipLostMessagesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SkipLostMessages not implemented")
 }
 func (UnimplementedAdminServer) mustEmbedUnimplementedAdminServer() {}
 func (UnimplementedAdminServer) testEmbeddedByValue()               {}
@@ -1370,6 +1428,60 @@ func _Admin_RecordBackup_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_CheckStorage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckStorageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).CheckStorage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_CheckStorage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).CheckStorage(ctx, req.(*CheckStorageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_DescribeSchema_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DescribeSchemaRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).DescribeSchema(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_DescribeSchema_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).DescribeSchema(ctx, req.(*DescribeSchemaRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_SkipLostMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SkipLostMessagesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).SkipLostMessages(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_SkipLostMessages_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).SkipLostMessages(ctx, req.(*SkipLostMessagesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Admin_ServiceDesc is the grpc.ServiceDesc for Admin service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1516,6 +1628,18 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RecordBackup",
 			Handler:    _Admin_RecordBackup_Handler,
+		},
+		{
+			MethodName: "CheckStorage",
+			Handler:    _Admin_CheckStorage_Handler,
+		},
+		{
+			MethodName: "DescribeSchema",
+			Handler:    _Admin_DescribeSchema_Handler,
+		},
+		{
+			MethodName: "SkipLostMessages",
+			Handler:    _Admin_SkipLostMessages_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -447,6 +447,7 @@ final class ArchitectureTest {
   static final ArchRule grpc =
       mayKnow(
           "server.grpc",
+          ours("raft.archive"),
           ours("server.access"),
           ours("engine.queue"),
           ours("engine.retention"),

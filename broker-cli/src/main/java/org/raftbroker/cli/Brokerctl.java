@@ -68,6 +68,7 @@ public final class Brokerctl {
           DeadLettersCommand.class,
           ClusterCommand.class,
           BackupCommand.class,
+          StorageCommand.class,
           CertsCommand.class,
           KeysCommand.class,
           PermissionsCommand.class,

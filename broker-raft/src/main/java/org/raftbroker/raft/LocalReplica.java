@@ -13,8 +13,8 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.message.Tenants;
-import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
@@ -39,6 +39,7 @@ final class LocalReplica implements ShardQueries {
   private final ReplicatedLog log;
   private final ShardReader reader;
   private final ReadBarriers barriers;
+  final ArchiveReads archive;
   private final ReplicatedShard.Shared shared;
 
   LocalReplica(
@@ -53,6 +54,7 @@ final class LocalReplica implements ShardQueries {
     this.log = log;
     this.reader = reader;
     this.shared = shared;
+    this.archive = new ArchiveReads(this, reader, shared);
     // The timeout is needed because a barrier that no majority confirms would block all later ones.
     ReadIndex index =
         new ReadIndex(shared.selfId(), log, member -> shared.peers().replica(member, number));
@@ -112,15 +114,7 @@ final class LocalReplica implements ShardQueries {
     if (id > head) {
       return notPublished(subject, id, head);
     }
-    long firstId = reader.firstId(subject);
-    if (id < firstId) {
-      throw new BrokerException(
-          Reason.MESSAGE_REMOVED,
-          String.format(
-              "%s was removed by a purge or a limit; the first id that is kept is %s",
-              which(subject, id), firstId));
-    }
-    if (id <= reader.archivedId(subject)) {
+    if (id >= reader.firstId(subject) && id <= reader.evictedId(subject)) {
       return archived(subject, id);
     }
     throw whyNot(subject, id);
@@ -139,7 +133,8 @@ final class LocalReplica implements ShardQueries {
   }
 
   private CompletableFuture<StoredMessage> archived(Subject subject, long id) {
-    return SharedArchive.refusing(archive(subject).message(subject, id))
+    return archive
+        .message(subject, id)
         .thenCompose(
             found ->
                 found == null
@@ -151,21 +146,20 @@ final class LocalReplica implements ShardQueries {
                     : CompletableFuture.completedFuture(found));
   }
 
-  /** Returns the archive; refuses the read if none is configured on this node. */
-  private Archive archive(Subject subject) {
-    SharedArchive archive = shared.archive();
-    if (archive == null) {
-      throw new BrokerException(
-          Reason.ARCHIVE_UNAVAILABLE,
-          String.format(
-              "messages of \"%s\" are in an archive, but none is configured on this node"
-                  + " (archive.enabled)",
-              subject));
-    }
-    return archive.archive();
-  }
-
   private BrokerException whyNot(Subject subject, long id) {
+    long firstId = reader.firstId(subject);
+    if (id < firstId) {
+      return new BrokerException(
+          Reason.MESSAGE_REMOVED,
+          String.format(
+              "%s was removed by a purge or a limit; the first id that is kept is %s",
+              which(subject, id), firstId));
+    }
+    EvictedRange range = reader.evictedRange(subject, id);
+    if (range != null && range.isSkipped()) {
+      return new BrokerException(
+          Reason.MESSAGE_REMOVED, which(subject, id) + " was lost, and an operator has skipped it");
+    }
     return reader.isReserved(subject, id)
         ? new BrokerException(
             Reason.ID_RESERVED,
@@ -184,13 +178,12 @@ final class LocalReplica implements ShardQueries {
     return new BrokerException(Reason.MESSAGE_EXPIRED, which + " has expired");
   }
 
-  private <T extends @Nullable Object> CompletableFuture<T> onDisk(
-      Subject subject, Supplier<T> read) {
+  <T extends @Nullable Object> CompletableFuture<T> onDisk(Subject subject, Supplier<T> read) {
     return fromDisk(subject, () -> CompletableFuture.completedFuture(read.get()));
   }
 
   /** Runs a read that may continue in the archive. */
-  private <T extends @Nullable Object> CompletableFuture<T> fromDisk(
+  <T extends @Nullable Object> CompletableFuture<T> fromDisk(
       Subject subject, Supplier<CompletableFuture<T>> read) {
     return inLane(tenants.get().nameOf(subject), read);
   }
@@ -245,15 +238,20 @@ final class LocalReplica implements ShardQueries {
   /** Reads on the calling thread; throws a {@link StoreException} if the store cannot be read. */
   CompletableFuture<MessageRange> readNow(Subject subject, long fromId, int maxBytes) {
     long keptFrom = Math.max(fromId, reader.firstId(subject));
-    if (keptFrom > reader.archivedId(subject)) {
+    if (keptFrom > reader.evictedId(subject)) {
       MessageRange run = readStore(subject, keptFrom, maxBytes);
-      // Check again: messages that the archiver moved during the read are missing from the run.
-      if (keptFrom > reader.archivedId(subject)) {
+      // Check again: messages that were evicted during the read are missing from the run.
+      if (keptFrom > reader.evictedId(subject)) {
         return CompletableFuture.completedFuture(run);
       }
     }
-    return SharedArchive.refusing(
-        archive(subject).read(subject, keptFrom, reader.archivedId(subject), maxBytes));
+    return archive
+        .read(subject, keptFrom, maxBytes)
+        .thenCompose(
+            read ->
+                read.messages().isEmpty()
+                    ? fromDisk(subject, () -> readNow(subject, read.completeTo() + 1, maxBytes))
+                    : CompletableFuture.completedFuture(read));
   }
 
   private MessageRange readStore(Subject subject, long fromId, int maxBytes) {
@@ -290,11 +288,13 @@ final class LocalReplica implements ShardQueries {
   /** Searches on the calling thread, in what the replica has applied. */
   CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
-    long archivedId = reader.archivedId(subject);
-    return archivedId == 0 || isFirstInStoreBefore(subject, archivedId, timeMillis)
+    long evictedId = reader.evictedId(subject);
+    return evictedId < reader.firstId(subject)
+            || isFirstInStoreBefore(subject, evictedId, timeMillis)
         ? CompletableFuture.completedFuture(inStore)
-        : SharedArchive.refusing(archive(subject).firstIdAtOrAfter(subject, archivedId, timeMillis))
-            .thenApply(id -> id <= archivedId ? id : Math.max(id, inStore))
+        : archive
+            .firstIdAtOrAfter(subject, evictedId, timeMillis)
+            .thenApply(id -> id <= evictedId ? id : Math.max(id, inStore))
             .thenApply(id -> Math.max(id, reader.firstId(subject)));
   }
 
@@ -302,8 +302,8 @@ final class LocalReplica implements ShardQueries {
    * Returns whether the store's first message is older than {@code timeMillis}. Publish times never
    * decrease within a subject, so all archived messages are then older, too.
    */
-  private boolean isFirstInStoreBefore(Subject subject, long archivedId, long timeMillis) {
-    List<StoredMessage> first = reader.read(subject, archivedId + 1, 1);
+  private boolean isFirstInStoreBefore(Subject subject, long evictedId, long timeMillis) {
+    List<StoredMessage> first = reader.read(subject, evictedId + 1, 1);
     return !first.isEmpty() && MessageFrame.publishedAtMillis(first.get(0).frame()) < timeMillis;
   }
 

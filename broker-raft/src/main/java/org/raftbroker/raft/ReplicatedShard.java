@@ -27,6 +27,7 @@ import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
@@ -269,6 +270,11 @@ public final class ReplicatedShard implements Shard {
     leaders.probe(IDLE_PROBE_MILLIS);
   }
 
+  /** Returns whether requests still wait for the shard's election, instead of failing. */
+  public boolean toleratesElection() {
+    return replica.serves() && log.leaderlessMillis() <= shared.leaderlessPatienceMillis();
+  }
+
   /** Returns whether the leader answers this node's probes within {@link Shared#stallMillis}. */
   public boolean reachesLeader() {
     return leaders.leads() || leaders.silentMillis() < shared.stallMillis();
@@ -298,9 +304,39 @@ public final class ReplicatedShard implements Shard {
    * reported decides, and then the leader.
    */
   private @Nullable BrokerException notOpen() {
-    return archive == null || leaders.problem() != null
+    return archive == null || leaders.problem() != null || isPastOpening()
         ? null
         : archive.notOpen(number, appliedState());
+  }
+
+  /**
+   * Returns whether the shard needs no opening. With an archive, a shard opens before its level
+   * rises. So one at level 3 is either open, or has run without an archive that is being enabled.
+   */
+  private boolean isPastOpening() {
+    try {
+      return replica.serves()
+          ? reader.level() >= FeatureLevel.ISOLATION
+          : others.exist() && hasLevel(FeatureLevel.ISOLATION);
+    } catch (StoreException e) {
+      return false; // it has just stopped serving
+    }
+  }
+
+  /** Returns whether this node's replica accepts no changes until its archive is open. */
+  public boolean awaitsOpening() {
+    return archive != null && !state().open() && !isPastOpening();
+  }
+
+  /** Returns the newest loss that a read has found since the last call; null if there is none. */
+  public @Nullable LostRange takeLoss() {
+    return local.archive.takeLoss();
+  }
+
+  /** Returns whether the cluster is being raised to a feature level that it has not reached yet. */
+  public boolean isRaisingTo(int level) {
+    BrokerException refusal = shared.directory.refusal(level);
+    return refusal != null && refusal.reason() != Reason.LEVEL_TOO_LOW;
   }
 
   private ArchiveState appliedState() {
@@ -324,7 +360,7 @@ public final class ReplicatedShard implements Shard {
     if (diskFull != null) {
       return CompletableFuture.failedFuture(diskFull);
     }
-    if (archive != null && !state().open() && !areOfTheClusterMap(submissions)) {
+    if (awaitsOpening() && !areOfTheClusterMap(submissions)) {
       return CompletableFuture.failedFuture(
           new IllegalStateException("shard " + number + " does not give out ids yet"));
     }
@@ -517,7 +553,7 @@ public final class ReplicatedShard implements Shard {
   public boolean isStoredHere(Subject subject, long fromId) {
     try {
       return replica.serves()
-          && Math.max(fromId, reader.firstId(subject)) > reader.archivedId(subject);
+          && Math.max(fromId, reader.firstId(subject)) > reader.evictedId(subject);
     } catch (StoreException e) {
       return false; // it has just stopped serving
     }

@@ -14,6 +14,7 @@ import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
+import org.raftbroker.raft.command.Command.SkipLost;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.MessageRange;
@@ -141,4 +142,9 @@ public interface Shard extends ShardQueries {
    *     cause
    */
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
+
+  /** Gives up messages that the archive has lost, and returns how many; see {@link SkipLost}. */
+  default CompletableFuture<Long> skipLost(Subject subject, long fromId, long toId) {
+    return submit(new SkipLost(subject, fromId, toId));
+  }
 }

@@ -50,7 +50,8 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
   }
 
   /** Returns the read, with errors for the client in place of failures of the archive. */
-  static <T extends @Nullable Object> CompletableFuture<T> refusing(CompletableFuture<T> read) {
+  public static <T extends @Nullable Object> CompletableFuture<T> refusing(
+      CompletableFuture<T> read) {
     return read.exceptionallyCompose(
         failure -> {
           Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;

@@ -24,6 +24,7 @@ import org.raftbroker.engine.subscription.CursorDelivery;
 import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.engine.subscription.pattern.PatternDelivery;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.ApplyListener;
 import org.raftbroker.raft.ReplicaDirectory;
@@ -47,6 +48,7 @@ import org.raftbroker.server.grpc.BrokerService;
 import org.raftbroker.server.grpc.ClusterAdmin;
 import org.raftbroker.server.grpc.GrpcServer;
 import org.raftbroker.server.grpc.MessageTracer;
+import org.raftbroker.server.grpc.StorageAdmin;
 import org.raftbroker.server.http.HttpFront;
 import org.raftbroker.server.http.HttpLimits;
 import org.raftbroker.server.http.HttpSecurity;
@@ -95,7 +97,7 @@ public final class BrokerNode {
   private final NodeCredentials own;
   private final EventLoops loops;
   private final ClusterClock clock;
-  private final boolean recoverFromArchive;
+  private final CurrentMap map;
   private final RocksStores stores;
   private final @Nullable SharedStorage sharedStorage;
   private final Membership membership;
@@ -125,6 +127,7 @@ public final class BrokerNode {
   private final CatchUp catchUp;
   private final WarmUp warmUp;
   private volatile boolean started;
+  private volatile boolean wasReady;
   private volatile boolean stopping;
 
   /**
@@ -137,7 +140,7 @@ public final class BrokerNode {
   public BrokerNode(NodeConfig config, String version, boolean recoverFromArchive)
       throws IOException {
     this.config = config;
-    this.recoverFromArchive = recoverFromArchive;
+
     Member self = config.self();
     ClusterConfig cluster = config.cluster();
     boolean archived = config.archive().enabled();
@@ -152,9 +155,16 @@ public final class BrokerNode {
             archived,
             config.disk());
     own = named.withClusterId(data::clusterId);
-    CurrentMap map = new CurrentMap(ControlPlane.firstMap(config));
+    map = new CurrentMap(ControlPlane.firstMap(config));
     membership = MembershipProvider.of(config, self.withDisk(data.disk()), own, map);
-    PeerCredentials credentials = new PeerCredentials(own, cluster.shards(), archived);
+    PeerCredentials credentials =
+        new PeerCredentials(
+            own,
+            cluster.shards(),
+            archived,
+            () ->
+                (map.isKnown() ? map.map().levels().level() : data.level())
+                    >= FeatureLevel.ISOLATION);
     loops = new EventLoops(Math.min(256, Runtime.getRuntime().availableProcessors()));
     RocksStores.loadLibrary(config.node().dataDir());
     DiskBudget budget = data.budget();
@@ -170,13 +180,13 @@ public final class BrokerNode {
             stores,
             self.id(),
             (earlier, shards) -> ControlPlane.aloneIn(earlier, shards, config));
-    sharedStorage = archived ? new SharedStorage(config, scheduler) : null;
+    sharedStorage = archived ? new SharedStorage(config, map, recoverFromArchive, scheduler) : null;
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
         new ClusterClock(
             InstantSource.system(),
             System::nanoTime,
-            () -> currentMembers(map),
+            () -> currentMembers(),
             peers::readClock,
             this::newestEntryMillis,
             data.clusterTimeFile());
@@ -194,7 +204,7 @@ public final class BrokerNode {
             clock::stampMillis,
             sharedStorage == null ? null : sharedStorage.forShards());
     peers.reportShardsTo(ratis.shards()::extendTo);
-    catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(map, shard));
+    catchUp = new CatchUp(ratis.shards(), shard -> lacksVote(shard));
     Address ownPort = config.listen().grpc().fromThisMachine();
     warmUp =
         new WarmUp(
@@ -260,6 +270,7 @@ public final class BrokerNode {
             new ClusterAdmin(map, controlPlane.editor()),
             new AccessAdmin(security.policy, peers),
             new BackupAdmin(ratis.backups(), controlPlane.editor(), clock),
+            new StorageAdmin(ratis.shards(), sharedStorage),
             groups,
             retention,
             security.quotas,
@@ -303,6 +314,9 @@ public final class BrokerNode {
     metrics.watchUpgrade(
         () -> map.isKnown() ? map.map().levels().level() : 0,
         () -> map.map().levels().finalizeAtMillis());
+    metrics.watchArchive(
+        () -> sharedStorage == null ? List.of() : sharedStorage.shards(),
+        () -> sharedStorage != null && sharedStorage.isUnderReplicated());
     metrics.watchClock(clock::skewMillis);
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
@@ -315,7 +329,7 @@ public final class BrokerNode {
   }
 
   /** Returns the other members, without initial members that have been removed. */
-  private List<String> currentMembers(CurrentMap map) {
+  private List<String> currentMembers() {
     return peers.peers().stream()
         .filter(id -> !map.isKnown() || map.map().member(id) != null)
         .toList();
@@ -368,7 +382,7 @@ public final class BrokerNode {
     clock.start(upkeep);
     ratis.start(applied);
     if (sharedStorage != null) {
-      sharedStorage.start(ratis.shards(), recoverFromArchive, clock::millis, metrics);
+      sharedStorage.start(ratis, controlPlane.editor(), clock::millis, metrics);
     }
     delivery.start();
     dispatchers.start();
@@ -404,6 +418,7 @@ public final class BrokerNode {
     if (now.reasons().contains(WarmUp.REASON)) {
       warmUp.begin(upkeep);
     }
+    wasReady = now.ready();
     grpc.serving(now.ready());
     return now.ready();
   }
@@ -412,7 +427,7 @@ public final class BrokerNode {
    * Returns whether the cluster map gives this node a replica of the shard that does not vote yet.
    * Also true while this node does not know the map.
    */
-  private boolean lacksVote(CurrentMap map, Shard shard) {
+  private boolean lacksVote(Shard shard) {
     return !map.isKnown()
         || (map.map().likelyPlacement(shard.number(), map.first()).contains(config.node().id())
             && !VOTING.contains(shard.status().role()));
@@ -468,6 +483,10 @@ public final class BrokerNode {
     if (outside != null) {
       reasons.add(outside);
     }
+    if (sharedStorage == null && !map.map().archiveId().isEmpty()) {
+      reasons.add(
+          "the cluster uses Cassandra and PostgreSQL; restart this node with archive.enabled");
+    }
     String unprotected = security.problem();
     if (unprotected != null) {
       reasons.add(unprotected);
@@ -479,7 +498,7 @@ public final class BrokerNode {
     }
     for (ReplicatedShard shard : ratis.shards().all()) {
       String impairment = shard.impairment(); // first, because a status may wait for the disk
-      String problem = impairment != null ? impairment : problem(shard.status());
+      String problem = impairment != null ? impairment : problem(shard);
       if (problem != null) {
         reasons.add("shard " + shard.number() + " " + problem);
       }
@@ -508,7 +527,8 @@ public final class BrokerNode {
     return new Readiness(ready, reasons);
   }
 
-  private @Nullable String problem(ReplicaStatus status) {
+  private @Nullable String problem(ReplicatedShard shard) {
+    ReplicaStatus status = shard.status();
     if (status.problem() != null) {
       return "is out of service: " + status.problem();
     }
@@ -516,9 +536,11 @@ public final class BrokerNode {
       return null; // other nodes serve the shard meanwhile
     }
     if (status.leaderId() == null) {
-      return "has no leader";
+      // An election only delays requests. Failing the probe would take all nodes out of service at
+      // once.
+      return wasReady && shard.toleratesElection() ? null : "has no leader";
     }
-    return sharedStorage != null && !status.isAbsent() && !status.archive().open()
+    return !status.isAbsent() && shard.awaitsOpening()
         ? "is not open yet: its leader is still reading the catalog"
         : null;
   }

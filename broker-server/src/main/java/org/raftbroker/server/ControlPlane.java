@@ -96,9 +96,9 @@ final class ControlPlane {
         new UpgradeDriver(
             config.upgrade(),
             editor,
-            () -> keeper.leads() && clock.isConfirmed(),
+            () -> keeper.leads() && clock.isConfirmed() && !isOpening(),
             ratis.shards(),
-            sharedStorage == null ? level -> {} : sharedStorage::raiseLevel,
+            sharedStorage == null ? level -> {} : level -> sharedStorage.raiseLevel(level, editor),
             clock);
     splits = new SplitRecorder(editor, ratis.shards());
     restore = new Restore(config.restore(), ratis, firstMap(config), self.id());
@@ -111,13 +111,21 @@ final class ControlPlane {
     join =
         new ClusterJoin(
             disk(listener),
-            clusterMember(self).withProgram(version, FeatureLevel.supported()),
+            clusterMember(self)
+                .withProgram(version, FeatureLevel.supported())
+                .withArchive(sharedStorage != null),
             () -> bootstrapAnswer(self),
             discovery,
             editor);
     service =
         new ClusterService(
             () -> bootstrapAnswer(self), map, membership::reportContact, clock::reading);
+  }
+
+  /** Returns whether a shard here is still reading the catalog, and cannot be raised yet. */
+  private boolean isOpening() {
+    return ratis.shards().all().stream()
+        .anyMatch(shard -> shard.servesHere() && shard.awaitsOpening());
   }
 
   /** Returns the map that a new cluster starts with. */

@@ -1,33 +1,59 @@
 package org.raftbroker.server;
 
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import org.raftbroker.raft.ReplicatedShards;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.SharedArchive;
+import org.raftbroker.raft.archive.ArchiveContext;
 import org.raftbroker.raft.archive.ArchiveObserver;
+import org.raftbroker.raft.archive.ArchiveStatus;
 import org.raftbroker.raft.archive.Archiver;
+import org.raftbroker.raft.archive.Ownership;
+import org.raftbroker.raft.archive.Waiter;
+import org.raftbroker.raft.placement.ClusterMember;
+import org.raftbroker.raft.ratis.RatisNode;
+import org.raftbroker.server.cluster.CurrentMap;
+import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.config.NodeConfig;
+import org.raftbroker.server.grpc.StorageAdmin;
+import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.postgres.PostgresCatalog;
-import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.Scheduler;
 
 /**
- * The databases that all nodes share, and the archiver that fills them. Used by the thread that
- * owns the node. Its methods work even while a database is down.
+ * The databases that all nodes share, and the archiver that fills them. The thread that owns the
+ * node starts and stops it. Its methods work even while a database is down.
  */
-final class SharedStorage {
+final class SharedStorage implements StorageAdmin.Databases {
   private final NodeConfig config;
-  private final BackgroundTasks tasks;
+  private final CurrentMap map;
+  private final boolean recover;
+  private final Scheduler checks;
   private final CassandraArchive archive;
   private final PostgresCatalog catalog;
-  private @Nullable Archiver archiver;
+  private volatile @Nullable Archiver archiver;
 
-  SharedStorage(NodeConfig config, Scheduler scheduler) {
-    this.tasks = scheduler.tasks();
+  // Callers share the checks that are in progress. Guarded by this.
+  private @Nullable CompletableFuture<List<StorageCheck>> checking;
+
+  /**
+   * @param recover whether shards that are empty on all nodes may be rebuilt from the archive
+   */
+  SharedStorage(NodeConfig config, CurrentMap map, boolean recover, Scheduler scheduler) {
     this.config = config;
-    this.archive = CassandraArchive.connect(config.cassandra(), scheduler);
+    this.map = map;
+    this.recover = recover;
+    this.checks = scheduler.fork("storage-check", 1);
+    this.archive =
+        CassandraArchive.connect(
+            config.cassandra(), () -> ArchiveOwnership.expectedOwner(map), scheduler);
     this.catalog =
         new PostgresCatalog(config.postgres(), config.cluster().name(), config.cluster().shards());
   }
@@ -37,38 +63,116 @@ final class SharedStorage {
     return new SharedArchive(archive, config.archive().maxBacklogBytes());
   }
 
-  /** Archives the shards that this node leads, and rebuilds empty ones first if {@code recover}. */
+  /** Archives the shards that this node leads. */
   void start(
-      ReplicatedShards shards,
-      boolean recover,
-      LongSupplier clockMillis,
-      ArchiveObserver observer) {
-    archiver =
-        new Archiver(
-            shards, archive, catalog, config.archive(), recover, clockMillis, observer, tasks);
-    archiver.start();
+      RatisNode ratis, MapEditor editor, LongSupplier clockMillis, ArchiveObserver observer) {
+    ArchiveContext context =
+        new ArchiveContext(
+            archive,
+            catalog,
+            ownership(editor),
+            config.archive(),
+            recover,
+            ratis::localCopyBytes,
+            clockMillis,
+            Waiter.SYSTEM,
+            observer);
+    Archiver started = new Archiver(ratis.shards(), context, checks.tasks());
+    archiver = started;
+    started.start();
+  }
+
+  private Ownership ownership(MapEditor editor) {
+    return new ArchiveOwnership(editor, archive, catalog, recover);
   }
 
   /** Migrates both databases to a feature level; fails while one is down. Any thread; blocks. */
-  void raiseLevel(int level) {
-    catalog.raiseLevel(level); // first, because it keeps older versions from recovering shards
+  void raiseLevel(int level, MapEditor editor) {
+    if (map.map().archiveId().isEmpty() && map.map().levels().level() >= FeatureLevel.ISOLATION) {
+      return; // the archive is being enabled, which migrates them
+    }
+    if (!ownership(editor).claim(false)) {
+      throw new ArchiveException("the cluster has no ID yet");
+    }
+    String archiveId = map.map().archiveId();
+    if (archiveId.isEmpty() || catalog.isClaimedBy(archiveId)) { // never another cluster's
+      catalog.raiseLevel(level); // first, because it keeps older versions from recovering shards
+    }
     archive.raiseLevel(level);
   }
 
   /** Returns the problems that an operator should know of. Any thread. */
   List<String> problems() {
     Archiver running = archiver;
-    return running == null ? List.of() : running.problems();
+    List<String> problems = new ArrayList<>(running == null ? List.of() : running.problems());
+    Optional.ofNullable(archive.replicationShortfall()).ifPresent(problems::add);
+    return problems;
+  }
+
+  boolean isUnderReplicated() {
+    return archive.replicationShortfall() != null;
+  }
+
+  @Override
+  public List<ArchiveStatus> shards() {
+    Archiver running = archiver;
+    return running == null ? List.of() : running.status();
+  }
+
+  @Override
+  public synchronized CompletableFuture<List<StorageCheck>> check() {
+    if (checking == null || checking.isDone()) {
+      checking = CompletableFuture.supplyAsync(this::checkNow, checks);
+    }
+    return checking.copy();
+  }
+
+  private List<StorageCheck> checkNow() {
+    List<StorageCheck> results = new ArrayList<>();
+    results.add(StorageCheck.run("members", this::requireEnabledEverywhere));
+    results.addAll(archive.check());
+    results.addAll(catalog.check(ArchiveOwnership.expectedOwner(map).archiveId()));
+    return results;
+  }
+
+  private String requireEnabledEverywhere() {
+    List<String> without =
+        map.map().members().values().stream()
+            .filter(member -> !member.hasArchive())
+            .map(ClusterMember::id)
+            .toList();
+    if (!without.isEmpty()) {
+      throw new ArchiveException(
+          "waiting for " + String.join(", ", without) + " to start with archive.enabled");
+    }
+    return "all have archive.enabled";
+  }
+
+  @Override
+  public String cql() {
+    return archive.schema();
+  }
+
+  @Override
+  public String sql() {
+    return catalog.schema();
+  }
+
+  @Override
+  public Archive archive() {
+    return archive;
   }
 
   /** Stops the archiver. Archived messages stay readable. */
   void stopArchiving() {
-    if (archiver != null) {
-      archiver.close();
+    Archiver running = archiver;
+    if (running != null) {
+      running.close();
     }
   }
 
   void close() {
+    checks.close();
     archive.close();
     catalog.close();
   }

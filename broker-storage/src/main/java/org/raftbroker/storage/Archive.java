@@ -1,7 +1,9 @@
 package org.raftbroker.storage;
 
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -15,9 +17,6 @@ import org.raftbroker.message.Subject;
  * so any node may write a message again at any time.
  */
 public interface Archive extends AutoCloseable {
-  /** Creates the storage of a new cluster unless it exists. No other method creates it. */
-  CompletableFuture<Void> create();
-
   /**
    * Writes messages of any subjects. Completes when all of them can be read; after a failure, any
    * part of them may have been written. The archive limits how many writes are in progress at a
@@ -26,10 +25,30 @@ public interface Archive extends AutoCloseable {
    * <p>The archive removes a message when it expires; one that has expired at {@code nowMillis} is
    * not written at all.
    *
+   * @param startIds for each subject, an ID below which it is never read or removed again
    * @return a receipt for {@link #durability}: until that returns {@link Durability#DURABLE}, the
    *     archive can lose the messages
    */
-  CompletableFuture<Receipt> write(List<StoredMessage> messages, long nowMillis);
+  CompletableFuture<Receipt> write(
+      List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
+
+  /**
+   * Works like {@link #write} for messages that the archive should have had. It assumes nothing
+   * about earlier writes, and overrides deletions from before {@code nowMillis}.
+   */
+  CompletableFuture<Receipt> rewrite(
+      List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis);
+
+  /**
+   * Returns why the archive keeps too few copies to replace the local ones; null if it does not.
+   */
+  @Nullable String replicationShortfall();
+
+  /** Returns the log index up to which the archive claims to have a shard; empty if unknown. */
+  CompletableFuture<OptionalLong> checkpoint(int shard, Incarnation incarnation);
+
+  /** Records a shard's checkpoint; empty requests a resynchronization. Needs feature level 3. */
+  CompletableFuture<Void> setCheckpoint(int shard, Incarnation incarnation, OptionalLong logIndex);
 
   /** Returns whether a write would survive if the archive lost power now. Does not block. */
   Durability durability(Receipt receipt);
@@ -57,20 +76,26 @@ public interface Archive extends AutoCloseable {
    */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes);
 
+  /** Works like {@link #read}, but omits a partially lost message instead of failing. */
+  CompletableFuture<MessageRange> readIntact(Subject subject, long fromId, long toId, int maxBytes);
+
   /**
-   * Returns the lowest id up to {@code toId} whose message was published at or after {@code
-   * timeMillis}; {@code toId} + 1 if there is none.
+   * Returns the ID after the last message of a range that was published before {@code timeMillis};
+   * {@code fromId} if there is none.
    */
-  CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long toId, long timeMillis);
+  CompletableFuture<Long> firstIdAtOrAfter(
+      Subject subject, long fromId, long toId, long timeMillis);
 
   /**
    * Removes messages permanently; may be called again for messages that are removed already.
    *
    * @param toId the last id to remove; no message up to it is ever read or written again
-   * @param publishedByMillis a time by which all of them were published
+   * @param isLast whether the subject has no later ID
+   * @param writtenByMillis a time by which all of them were published or rewritten
    * @return up to which id they are removed: at least one partition further, or {@code toId}
    */
-  CompletableFuture<Long> remove(Subject subject, long fromId, long toId, long publishedByMillis);
+  CompletableFuture<Long> remove(
+      Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis);
 
   @Override
   void close();

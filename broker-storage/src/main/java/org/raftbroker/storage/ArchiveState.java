@@ -1,5 +1,7 @@
 package org.raftbroker.storage;
 
+import org.raftbroker.message.FeatureLevel;
+
 /**
  * How far a shard is archived. Without an archive it stays {@link #NONE}.
  *
@@ -9,6 +11,7 @@ package org.raftbroker.storage;
  * @param backlogMessages messages in the store that are not archived yet
  * @param backlogIds ids that are not archived yet, including reserved ones
  * @param backlogBytes the size of those messages' frames
+ * @param wasEmbedded whether the archive was enabled after the shard had run without one
  */
 public record ArchiveState(
     Incarnation incarnation,
@@ -16,7 +19,8 @@ public record ArchiveState(
     long archivedIndex,
     long backlogMessages,
     long backlogIds,
-    long backlogBytes) {
+    long backlogBytes,
+    boolean wasEmbedded) {
 
   public static final ArchiveState NONE = new ArchiveState(Incarnation.NONE, false);
 
@@ -34,7 +38,7 @@ public record ArchiveState(
 
   /** Begins an incarnation, with nothing in the backlog. */
   public ArchiveState(Incarnation incarnation, boolean open) {
-    this(incarnation, open, -1, 0, 0, 0);
+    this(incarnation, open, -1, 0, 0, 0, false);
   }
 
   /**
@@ -44,6 +48,11 @@ public record ArchiveState(
    */
   public long idFloor() {
     return Math.max(0, incarnation.number() - 1) * SKIPPED_IDS;
+  }
+
+  /** Returns whether a shard of this feature level keeps local copies of archived messages. */
+  public boolean isTiered(int level) {
+    return open && level >= FeatureLevel.ISOLATION;
   }
 
   public boolean hasTooManyIds() {
@@ -65,10 +74,12 @@ public record ArchiveState(
         archivedIndex,
         backlogMessages + messages,
         backlogIds + ids,
-        backlogBytes + bytes);
+        backlogBytes + bytes,
+        wasEmbedded);
   }
 
   public ArchiveState archivedUpTo(long logIndex) {
-    return new ArchiveState(incarnation, open, logIndex, backlogMessages, backlogIds, backlogBytes);
+    return new ArchiveState(
+        incarnation, open, logIndex, backlogMessages, backlogIds, backlogBytes, wasEmbedded);
   }
 }

@@ -9,7 +9,7 @@ import org.raftbroker.message.Subject;
 /**
  * Consecutive ids of one subject that one log entry gave out and that are not archived yet: either
  * all of them are messages, or all are reserved. A run without ids means that the entry changed the
- * subject itself.
+ * subject itself, or forgot it.
  *
  * @param subjectNumber the shard's short name for the subject
  * @param messages how many messages there are: one for each id, or 0
@@ -38,6 +38,16 @@ public record BacklogRange(
       }
     }
     return joined;
+  }
+
+  /** Returns the run that tells the catalog to delete a subject. */
+  public static BacklogRange forgotten(long logIndex, Subject subject, long subjectNumber) {
+    return new BacklogRange(
+        logIndex, subject, subjectNumber, Long.MAX_VALUE, Long.MAX_VALUE - 1, 0, 0);
+  }
+
+  public boolean isForgotten() {
+    return fromId == Long.MAX_VALUE;
   }
 
   public long ids() {

@@ -4,6 +4,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 
@@ -20,6 +21,23 @@ public interface Catalog extends AutoCloseable {
    *     shards
    */
   Optional<ArchivedShard> shard(int shard);
+
+  /** Returns the archive ID that the catalog belongs to; empty if it has not been claimed. */
+  String archiveId();
+
+  /**
+   * Migrates the catalog to feature level 3, and records its owner unless it has one.
+   *
+   * @throws ArchiveException also if it belongs to another archive
+   */
+  void claim(String archiveId);
+
+  /**
+   * Returns whether the catalog has been claimed.
+   *
+   * @throws ArchiveException also if it belongs to another archive
+   */
+  boolean isClaimedBy(String archiveId);
 
   /**
    * Begins an incarnation of a shard, in one transaction. Changes nothing if it has begun already.
@@ -43,14 +61,21 @@ public interface Catalog extends AutoCloseable {
   void record(ArchiveStep step);
 
   /**
-   * Brings a catalog that has lost steps, for example in a failover, up to a shard's archived
-   * index. Uses one transaction, so that a second failover cannot keep only some of the pages.
+   * Brings a catalog that is empty or has lost steps, for example in a failover, up to a shard's
+   * archived index. Uses one transaction, so that a second failover cannot keep only some of the
+   * pages.
    *
    * @param pages the shard's whole state; read only if the catalog is behind
+   * @param isForgotten whether a subject of the catalog belongs to this shard, and no longer exists
    * @return whether the catalog was behind
    * @throws ArchiveException also if the shard's incarnation is not the one that began last
    */
-  boolean resynchronize(int shard, ArchiveState state, long nowMillis, Iterator<Page> pages);
+  boolean resynchronize(
+      int shard,
+      ArchiveState state,
+      long nowMillis,
+      Iterator<Page> pages,
+      Predicate<Subject> isForgotten);
 
   /** A part of a shard's state, with absolute values. */
   record Page(List<ArchivedSubject> subjects, List<Changes.ReservedRange> reserved) {}
@@ -93,7 +118,8 @@ public interface Catalog extends AutoCloseable {
    *     archived
    * @param archivedMessageId the highest id up to there that belongs to a message; 0 if none. In a
    *     step, 0 also means that the step archives no message: the recorded value then stays
-   * @param bytes the size of their frames
+   * @param messages how many archived messages are kept
+   * @param bytes the size of their frames; an estimate if older messages were removed
    * @param firstId no message before this id can be read
    * @param createdAtMillis when the subject was created; 0 if it was deleted
    */
@@ -114,6 +140,7 @@ public interface Catalog extends AutoCloseable {
    * upToIndex}, is in the archive.
    *
    * @param afterIndex where the previous step ended; -1 if there was none
+   * @param forgotten subjects to delete, before the others are written
    * @param subjects those that the step changed, with absolute values
    * @param reserved runs of reserved ids that are new or became longer
    * @param backlogMessages messages that are not archived yet
@@ -123,11 +150,13 @@ public interface Catalog extends AutoCloseable {
       Incarnation incarnation,
       long afterIndex,
       long upToIndex,
+      List<Subject> forgotten,
       List<ArchivedSubject> subjects,
       List<Changes.ReservedRange> reserved,
       long backlogMessages,
       long atMillis) {
     public ArchiveStep {
+      forgotten = List.copyOf(forgotten);
       subjects = List.copyOf(subjects);
       reserved = List.copyOf(reserved);
     }

@@ -23,7 +23,8 @@ import org.raftbroker.retention.Retention;
  * @param expiredKeys where to forget idempotency keys, before {@code keys} are written; only those
  *     that have expired
  * @param backlog ids that the entry gave out and that must be archived
- * @param archived runs that are archived: they leave the backlog, and their messages the store
+ * @param archived runs that are archived and leave the backlog; below feature level 3, their
+ *     messages also leave the store
  * @param clusterMap the cluster map, if the entry replaced it
  * @param split the state of the last split, if the entry changed it
  */
@@ -44,6 +45,7 @@ public record Changes(
     List<BacklogRange> backlog,
     List<BacklogRange> archived,
     Kept kept,
+    Tier tier,
     @Nullable VersionedMap clusterMap,
     GroupChanges groups,
     @Nullable SplitState split) {
@@ -92,6 +94,26 @@ public record Changes(
       removed = List.copyOf(removed);
       aging = Collections.unmodifiableMap(aging);
       forgotten = Collections.unmodifiableSet(forgotten);
+    }
+  }
+
+  /**
+   * Changes of what the log knows about the archive's contents.
+   *
+   * @param evicted ranges that are new, or that replace the range with the same first ID
+   * @param removals whether a subject still has unreadable messages in the archive
+   * @param removed IDs that were removed from the archive
+   */
+  public record Tier(
+      Map<Subject, List<EvictedRange>> evicted,
+      Map<Subject, Boolean> removals,
+      List<RemovedRange> removed) {
+    public static final Tier NONE = new Tier(Map.of(), Map.of(), List.of());
+
+    public Tier {
+      evicted = Collections.unmodifiableMap(evicted);
+      removals = Collections.unmodifiableMap(removals);
+      removed = List.copyOf(removed);
     }
   }
 

@@ -17,6 +17,9 @@ public record OriginState(
 
   public static final OriginState NEW = new OriginState(0, 0, new TreeMap<>());
 
+  /** Higher than any real sequence, so that every submission of the origin is rejected. */
+  private static final long RETIRED_SEQUENCE = Long.MAX_VALUE - 1;
+
   public OriginState {
     outcomes = Collections.unmodifiableSortedMap(outcomes);
   }
@@ -26,5 +29,18 @@ public record OriginState(
     var latest = new TreeMap<>(outcomes.tailMap(sequence - WINDOW + 1));
     latest.put(sequence, outcome);
     return new OriginState(sequence, timeMillis, latest);
+  }
+
+  /** Returns how many IDs its outcomes hold. */
+  public long ids() {
+    return outcomes.values().stream().mapToLong(Outcome::size).sum();
+  }
+
+  /**
+   * Returns this origin without its outcomes. It accepts no further submission, so a late retry
+   * fails instead of being applied twice.
+   */
+  public OriginState retired() {
+    return NEW.applied(RETIRED_SEQUENCE, lastTimeMillis, Outcome.NO_IDS);
   }
 }

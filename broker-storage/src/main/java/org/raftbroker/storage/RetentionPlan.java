@@ -1,6 +1,5 @@
 package org.raftbroker.storage;
 
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Group;
@@ -46,11 +45,18 @@ public record RetentionPlan(long upToId, boolean forgets) {
     if (state.firstId() > state.lastId()) {
       return new RetentionPlan(0, false);
     }
-    if (isOver(known.settings().orElse(policy.limits()).maxAgeSeconds(), idleMillis)) {
+    // An expired subject is purged first, and forgotten once the archive has removed its rows.
+    boolean isAboutToBeForgotten =
+        state.hasExpiredInBothTiers(nowMillis) && isOver(policy.forgetAfterSeconds(), idleMillis);
+    if (isAboutToBeForgotten
+        || isOver(known.settings().orElse(policy.limits()).maxAgeSeconds(), idleMillis)) {
       return new RetentionPlan(state.lastId(), false);
     }
     return new RetentionPlan(
-        policy.removeSettled() ? settledId(known.subject(), state, groups) : 0, false);
+        policy.removeSettled() && !groups.groupsOf(known.subject()).isEmpty()
+            ? settledId(known.subject(), state, groups)
+            : 0,
+        false);
   }
 
   /**
@@ -83,11 +89,10 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return false;
   }
 
-  /** Returns up to which id all groups have settled a subject; 0 if it has no group. */
-  private static long settledId(Subject subject, SubjectState state, GroupView groups) {
-    List<Group> all = groups.groupsOf(subject);
-    long settledId = all.isEmpty() ? 0 : state.lastId();
-    for (Group group : all) {
+  /** Returns up to which id all groups have settled a subject; its head if it has no group. */
+  public static long settledId(Subject subject, SubjectState state, GroupView groups) {
+    long settledId = state.lastId();
+    for (Group group : groups.groupsOf(subject)) {
       // Until its search is over, a group may have work that its index lacks.
       if (group.progress().isSearching() || groups.pending(group, subject) != null) {
         settledId = Math.min(settledId, groups.cursor(group, subject).firstId() - 1);

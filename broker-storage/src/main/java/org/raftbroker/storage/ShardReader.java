@@ -47,14 +47,27 @@ public interface ShardReader extends GroupView {
   @Nullable StoredMessage messageInMemory(Subject subject, long id);
 
   /**
-   * Returns the id up to which every message of the subject is in the archive; 0 if none is.
-   * Archived messages leave the store at any moment. So a caller that misses a message in the store
-   * must call this <em>afterwards</em>, to learn whether the message is in the archive.
+   * Returns the ID up to which a subject's messages are read from the archive. Messages leave the
+   * store at any moment, so a caller that misses one must call this <em>afterwards</em>.
    */
-  default long archivedId(Subject subject) {
+  default long evictedId(Subject subject) {
     SubjectState state = subject(subject);
-    return state == null ? 0 : state.archivedId();
+    return state == null ? 0 : state.evictedId();
   }
+
+  /** Returns a subject's evicted ranges in ID order, from the first that ends at or after an ID. */
+  List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
+
+  /** Returns the evicted range that contains an ID; null if there is none. */
+  default @Nullable EvictedRange evictedRange(Subject subject, long id) {
+    return evictedRanges(subject, id, 1).stream()
+        .filter(range -> range.fromId() <= id)
+        .findAny()
+        .orElse(null);
+  }
+
+  /** Returns the shard's feature level. Never touches the disk. */
+  int level();
 
   /** Returns the id before which nothing can be read, archived or not; 1 for an unknown subject. */
   default long firstId(Subject subject) {
@@ -88,6 +101,9 @@ public interface ShardReader extends GroupView {
 
   /** Returns subjects that have unreadable messages to remove, in order of first use. */
   List<KnownSubject> removalsDue(int limit);
+
+  /** Returns subjects that have unreadable messages in the archive, in order of first use. */
+  List<KnownSubject> archiveRemovalsDue(int limit);
 
   /**
    * Returns subjects with messages that may outlive their maximum age, in order of first use.

@@ -20,6 +20,9 @@ public interface ShardView extends GroupView {
   /** Returns the feature level, which decides the rules for the next entry. */
   int level();
 
+  /** Does what {@link ShardReader#evictedRanges} does. */
+  List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit);
+
   /** Returns the highest subject number given so far. */
   long lastSubjectNumber();
 
@@ -83,8 +86,9 @@ public interface ShardView extends GroupView {
   Changes.@Nullable SizeMark lastSizeMark(Subject subject, long fromId, long maxPublishedBytes);
 
   /**
-   * Returns unreadable messages that are still in the store, by subject, in order of first use. A
-   * subject that keeps no message is returned whole, and counts as one message without bytes.
+   * Returns unreadable or evicted messages that are still in the store, by subject, in order of
+   * first use. A subject that keeps no message is returned whole, and counts as one message without
+   * bytes.
    *
    * @param maxMessages stop there; the last run then ends before its subject's first id
    * @param maxBytes stop when the frames add up to this many bytes
@@ -98,13 +102,18 @@ public interface ShardView extends GroupView {
    * A row of the expiry index.
    *
    * @param subject null if it was forgotten
+   * @param frameBytes 0 if the row stands for the {@link EvictedRange} that begins at the ID
    */
   record ExpiringMessage(
       @Nullable Subject subject,
       long subjectNumber,
       long id,
       long expiresAtMillis,
-      int frameBytes) {}
+      int frameBytes) {
+    public boolean isEvictedRange() {
+      return frameBytes == 0;
+    }
+  }
 
   /**
    * Idempotency keys of a subject with the same beginning, which the store keeps together.

@@ -1,5 +1,7 @@
 package org.raftbroker.storage;
 
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
 
 /**
@@ -8,9 +10,17 @@ import org.raftbroker.group.Cursor;
  * @param number the shard's own short name for it, from 1 in order of first use
  * @param createdAtMillis log time of its creation; 0 if it was deleted: then only its ids are
  *     remembered
+ * @param tier null without an archive, and below feature level 3, where a message leaves the store
+ *     as soon as it is archived
  */
 public record SubjectState(
-    long number, long createdAtMillis, Head head, Stored stored, Archived archived, Kept kept) {
+    long number,
+    long createdAtMillis,
+    Head head,
+    Stored stored,
+    Archived archived,
+    Kept kept,
+    @Nullable Tier tier) {
 
   /** A restore skips the microseconds since the last one, or since 1970: more ids than this. */
   private static final long RESTORE_GAP = 1_000_000_000;
@@ -52,12 +62,47 @@ public record SubjectState(
    *
    * @param firstId no message before this id can be read; from 1 on
    * @param messages how many ids from there on were given to messages
-   * @param removedId everything before {@code firstId} must be removed from store and archive, and
-   *     up to this id it is
+   * @param removedId the store has no message up to this ID; without a {@link Tier}, the archive
+   *     has none either
    * @param publishedBytes the size of all frames that were ever published
    */
   public record Kept(long firstId, long messages, long removedId, long publishedBytes) {
     static final Kept ALL = new Kept(1, 0, 0, 0);
+  }
+
+  /**
+   * How a subject's messages are divided between the store and the archive.
+   *
+   * @param evictedId messages up to this ID are read from the archive, later ones from the store
+   * @param removedId the archive has no message up to this ID
+   * @param uncheckedFromId first ID that left the store without an {@link EvictedRange}, below
+   *     feature level 3 or before a recovery
+   * @param uncheckedToId the last such ID; less than the first if there is none
+   * @param expiresByMillis when all messages of its evicted ranges have expired
+   * @param backlogBytes the size of the frames that are not archived yet
+   */
+  public record Tier(
+      long evictedId,
+      long removedId,
+      long uncheckedFromId,
+      long uncheckedToId,
+      long expiresByMillis,
+      long backlogBytes) {
+    Tier plusBacklog(long bytes) {
+      return new Tier(
+          evictedId,
+          removedId,
+          uncheckedFromId,
+          uncheckedToId,
+          expiresByMillis,
+          backlogBytes + bytes);
+    }
+  }
+
+  /** Creates a state without a {@link Tier}. */
+  public SubjectState(
+      long number, long createdAtMillis, Head head, Stored stored, Archived archived, Kept kept) {
+    this(number, createdAtMillis, head, stored, archived, kept, null);
   }
 
   public static SubjectState first(long number, long createdAtMillis) {
@@ -103,6 +148,25 @@ public record SubjectState(
         new Kept(known.firstId(), keptMessages, 0, known.bytes()));
   }
 
+  /**
+   * Returns this state with a {@link Tier}. Rows are converted as they are read, so neither an
+   * upgrade nor enabling the archive rewrites all subjects.
+   *
+   * @param wasEmbedded see {@link ArchiveState#wasEmbedded}. The subject's messages then count as
+   *     archived at once, which is safe because eviction verifies each of them
+   */
+  public SubjectState tiered(boolean wasEmbedded) {
+    if (tier != null) {
+      return this;
+    }
+    if (wasEmbedded) {
+      return with(stored, new Archived(head.id, stored.messages, stored.bytes, 0))
+          .with(new Tier(kept.removedId, kept.firstId - 1, 1, 0, 0, 0));
+    }
+    return removedUpTo(archived.id)
+        .with(new Tier(archived.id, kept.removedId, kept.firstId, archived.id, 0, stored.bytes));
+  }
+
   public long lastId() {
     return head.id;
   }
@@ -113,6 +177,48 @@ public record SubjectState(
 
   public long archivedId() {
     return archived.id;
+  }
+
+  /** Returns the ID up to which messages are read from the archive instead of the store. */
+  public long evictedId() {
+    return tier == null ? archived.id : tier.evictedId;
+  }
+
+  /** Returns the ID up to which the archive has no messages any more. */
+  public long archiveRemovedId() {
+    return tier == null ? kept.removedId : tier.removedId;
+  }
+
+  /** Returns the ID up to which the store must remove its messages. */
+  public long removableId() {
+    return Math.max(kept.firstId - 1, tier == null ? 0 : tier.evictedId);
+  }
+
+  /** Returns the first readable ID that has left the store without an {@link EvictedRange}. */
+  public long uncheckedFromId() {
+    return Math.max(kept.firstId, tier == null ? 0 : tier.uncheckedFromId);
+  }
+
+  public long uncheckedToId() {
+    return tier == null ? archived.id : tier.uncheckedToId;
+  }
+
+  /** Returns whether only the archive knows if an ID has a message. */
+  public boolean isUnchecked(long id) {
+    return uncheckedFromId() <= id && id <= uncheckedToId();
+  }
+
+  /** Returns the size of the frames that only the store has. */
+  public long unarchivedBytes() {
+    return tier == null ? stored.bytes : Math.min(stored.bytes, tier.backlogBytes);
+  }
+
+  /** Returns whether all its messages have expired, in the store and in the archive. */
+  public boolean hasExpiredInBothTiers(long nowMillis) {
+    return tier != null
+        && stored.messages == 0
+        && (tier.evictedId < kept.firstId
+            || (!isUnchecked(uncheckedFromId()) && tier.expiresByMillis <= nowMillis));
   }
 
   /** Returns whether its kept ids reach across those that a restore has skipped. */
@@ -148,19 +254,26 @@ public record SubjectState(
     return isDeleted() && head.id == 0;
   }
 
-  /** Returns whether unreadable messages must still be removed. */
+  /** Returns whether the store must still remove unreadable or evicted messages. */
   public boolean isRemovalDue() {
-    return kept.removedId < kept.firstId - 1;
+    return kept.removedId < removableId();
+  }
+
+  /** Returns whether the archive must still remove unreadable messages. */
+  public boolean isArchiveRemovalDue() {
+    return archiveRemovedId() < kept.firstId - 1;
   }
 
   /** Returns this state; if the subject was deleted, the state after it is created again. */
   public SubjectState createdAt(long millis) {
-    return isDeleted() ? new SubjectState(number, millis, head, stored, archived, kept) : this;
+    return isDeleted()
+        ? new SubjectState(number, millis, head, stored, archived, kept, tier)
+        : this;
   }
 
   /** Returns the state after a deletion: only the ids, and what must still be removed. */
   public SubjectState deleted() {
-    return new SubjectState(number, 0, head, stored, archived, kept);
+    return new SubjectState(number, 0, head, stored, archived, kept, tier);
   }
 
   public SubjectState withMessage(long id, int checksum, int frameBytes, long millis) {
@@ -170,8 +283,8 @@ public record SubjectState(
         new Head(id, id, checksum, 0, millis),
         stored.with(1, frameBytes),
         archived,
-        new Kept(
-            kept.firstId, kept.messages + 1, kept.removedId, kept.publishedBytes + frameBytes));
+        new Kept(kept.firstId, kept.messages + 1, kept.removedId, kept.publishedBytes + frameBytes),
+        tier == null ? null : tier.plusBacklog(frameBytes));
   }
 
   public SubjectState withReserved(long from, long to, long millis) {
@@ -181,7 +294,8 @@ public record SubjectState(
         new Head(to, head.messageId, head.checksum, from, millis),
         stored,
         archived,
-        kept);
+        kept,
+        tier);
   }
 
   /** Returns whether only {@link #withMessage}, once or more, led from a state to this one. */
@@ -193,7 +307,10 @@ public record SubjectState(
         && kept.firstId == before.kept.firstId
         && kept.removedId == before.kept.removedId
         && createdAtMillis == before.createdAtMillis
-        && archived.equals(before.archived);
+        && archived.equals(before.archived)
+        && Objects.equals(
+            tier == null ? null : tier.plusBacklog(before.stored.bytes - stored.bytes),
+            before.tier);
   }
 
   /** Returns the state after messages left the store permanently. */
@@ -203,13 +320,44 @@ public record SubjectState(
 
   /** Returns the state after {@code run}, the next one of the backlog, was archived. */
   public SubjectState withArchived(BacklogRange run) {
-    return with(
-        stored.with(-run.messages(), -run.bytes()),
+    Archived after =
         new Archived(
             Math.max(archived.id, run.toId()),
             archived.messages + run.messages(),
             archived.bytes + run.bytes(),
-            archived.changedIndex));
+            archived.changedIndex);
+    return tier == null
+        ? with(stored.with(-run.messages(), -run.bytes()), after)
+        : with(stored, after).with(tier.plusBacklog(-run.bytes()));
+  }
+
+  /**
+   * Returns the state after {@link EvictedRange}s were recorded up to an ID, either for unchecked
+   * IDs or for the next local messages. Needs a tier.
+   */
+  public SubjectState evictedUpTo(long id, long expiresByMillis) {
+    Tier before = Objects.requireNonNull(tier);
+    return with(
+        new Tier(
+            Math.max(before.evictedId, id),
+            before.removedId,
+            id <= before.uncheckedToId ? id + 1 : before.uncheckedFromId,
+            before.uncheckedToId,
+            Math.max(before.expiresByMillis, expiresByMillis),
+            before.backlogBytes));
+  }
+
+  /** Returns the state after the archive has removed everything up to an ID. Needs a tier. */
+  public SubjectState archiveRemovedUpTo(long id) {
+    Tier before = Objects.requireNonNull(tier);
+    return with(
+        new Tier(
+            before.evictedId,
+            id,
+            before.uncheckedFromId,
+            before.uncheckedToId,
+            before.expiresByMillis,
+            before.backlogBytes));
   }
 
   /** Returns this state with a new archived id, unless that is lower. */
@@ -229,7 +377,8 @@ public record SubjectState(
   public boolean isArchivedBy(ArchiveState archive) {
     return archived.id >= head.id
         && archived.changedIndex <= Math.max(0, archive.archivedIndex())
-        && !isRemovalDue();
+        && !isRemovalDue()
+        && !isArchiveRemovalDue();
   }
 
   /** Returns the log time of its creation or of its last id, whichever is later. */
@@ -242,16 +391,21 @@ public record SubjectState(
     return with(new Kept(firstId, messages, kept.removedId, kept.publishedBytes));
   }
 
-  /** Returns the state after everything up to an id was removed from store and archive. */
+  /** Returns the state after everything up to an id was removed; see {@link Kept#removedId}. */
   public SubjectState removedUpTo(long id) {
-    return with(new Kept(kept.firstId, kept.messages, id, kept.publishedBytes));
+    return with(
+        new Kept(kept.firstId, kept.messages, Math.max(kept.removedId, id), kept.publishedBytes));
   }
 
   private SubjectState with(Stored newStored, Archived newArchived) {
-    return new SubjectState(number, createdAtMillis, head, newStored, newArchived, kept);
+    return new SubjectState(number, createdAtMillis, head, newStored, newArchived, kept, tier);
   }
 
   private SubjectState with(Kept newKept) {
-    return new SubjectState(number, createdAtMillis, head, stored, archived, newKept);
+    return new SubjectState(number, createdAtMillis, head, stored, archived, newKept, tier);
+  }
+
+  private SubjectState with(Tier newTier) {
+    return new SubjectState(number, createdAtMillis, head, stored, archived, kept, newTier);
   }
 }

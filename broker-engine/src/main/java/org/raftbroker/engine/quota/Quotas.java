@@ -153,7 +153,7 @@ public final class Quotas {
         if (!range.contains(known.subject())) {
           continue; // the replica has not applied a split yet
         }
-        bytes += known.state().stored().bytes();
+        bytes += known.state().unarchivedBytes();
         if (!known.state().isDeleted()) {
           existing.accept(known.subject());
         }

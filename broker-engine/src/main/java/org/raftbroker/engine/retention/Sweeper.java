@@ -223,7 +223,7 @@ final class Sweeper {
         || plan.upToId() >= state.firstId()
         || (limits.maxMessages() > 0 && state.kept().messages() > limits.maxMessages())
         || (limits.maxBytes() > 0
-            && state.stored().bytes() + state.archived().bytes() > limits.maxBytes())
+            && state.unarchivedBytes() + state.archived().bytes() > limits.maxBytes())
         || RetentionPlan.mayOutliveMaxAge(state, policy, retention);
   }
 }

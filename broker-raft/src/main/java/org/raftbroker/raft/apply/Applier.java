@@ -3,6 +3,7 @@ package org.raftbroker.raft.apply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -10,6 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
@@ -20,6 +22,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.NewMessage.Idempotency;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
@@ -30,6 +33,7 @@ import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
+import org.raftbroker.raft.command.Command.Evict;
 import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
@@ -43,6 +47,7 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SkipIds;
+import org.raftbroker.raft.command.Command.SkipLost;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.raft.command.Entry;
@@ -88,6 +93,12 @@ public final class Applier {
    */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
+  /** Most IDs in the remembered outcomes: the full windows of 16 nodes, or 4 MiB. */
+  private static final long MAX_ORIGIN_IDS = 512 * 1024;
+
+  /** A subject without a tenant raises the floor of other subjects by at most this much. */
+  private static final long MAX_SHARED_FLOOR_STEP = 100_000;
+
   private static final long MICROS_PER_MILLI = 1_000;
 
   /** Scatters log indexes, whatever their stride (Fibonacci hashing). */
@@ -111,6 +122,7 @@ public final class Applier {
   private List<ExpiringKeys> expiredKeys = List.of();
   private boolean expired;
   private boolean prunes;
+  private boolean hasNewOrigin;
   private final Backlog backlog;
   private final Map<Subject, SubjectSettings> newSettings = new LinkedHashMap<>();
   private final SubjectLimits limits;
@@ -121,6 +133,10 @@ public final class Applier {
   private final Set<Subject> forgotten = new LinkedHashSet<>();
   private final List<String> tenantPrefixes = new ArrayList<>();
   private Retention retention;
+
+  private final boolean isTiered;
+  private final TierRules tier;
+  private boolean enablesArchive;
 
   private final GroupEdits groupEdits;
   private final PendingWork work;
@@ -143,6 +159,8 @@ public final class Applier {
     if (retention.restoreFloor() == Retention.UNDECIDED) {
       retention = retention.withRestoreFloor(Math.multiplyExact(nowMillis, MICROS_PER_MILLI));
     }
+    this.isTiered = view.archive().isTiered(view.level());
+    this.tier = new TierRules(view, subjects, nowMillis);
     this.groupEdits = new GroupEdits(view);
     this.work = new PendingWork(view, groupEdits, nowMillis);
     this.groups = new GroupRules(groupEdits, work, new SubjectsOfGroups(), range, nowMillis);
@@ -166,11 +184,17 @@ public final class Applier {
     for (Submission submission : entry.submissions()) {
       outcomes.add(applyOnce(submission));
     }
+    if (hasNewOrigin && view.level() >= FeatureLevel.ISOLATION) {
+      retireOldOrigins();
+    }
     // Last, so that no command meets a subject that is half forgotten.
     retained.stream().filter(range::contains).forEach(this::retain);
     SplitState pruned = prunes ? new Pruning(view, groupEdits, this::prune).next() : null;
     SplitShard split = entry.split(range);
     SplitState nextSplit = split == null ? pruned : split(split.range(), isChild);
+    if (enablesArchive) {
+      backlog.enable();
+    }
     Changes changes =
         new Changes(
             entry.term(),
@@ -191,11 +215,14 @@ public final class Applier {
             new Changes.Kept(
                 newSettings,
                 limits.marks,
-                removals(),
+                removals(SubjectState::isRemovalDue),
                 removed,
                 aging,
                 forgotten,
                 retention.equals(view.retention()) ? null : retention),
+            isTiered
+                ? tier.changes(removals(SubjectState::isArchiveRemovalDue))
+                : Changes.Tier.NONE,
             clusterMap,
             groupEdits.changes(work.wakeups(this::known, forgotten)),
             nextSplit);
@@ -223,6 +250,9 @@ public final class Applier {
       removeAll(subject, state);
     }
     subjects.put(subject, subject(subject));
+    if (isTiered) {
+      tier.remove(subject, subject(subject), state.lastId());
+    }
     removals.add(subject);
     forgotten.add(subject);
     if (!settings(subject).equals(SubjectSettings.DEFAULT)) {
@@ -234,13 +264,19 @@ public final class Applier {
     return state;
   }
 
-  private Map<Subject, Boolean> removals() {
+  /** Returns the changes of an index of subjects that have something to remove. */
+  private Map<Subject, Boolean> removals(Predicate<SubjectState> hasRemoval) {
     removals.addAll(limits.moved);
+    // The rows of a removal from before feature level 3 do not match its converted state.
+    Set<Subject> rewritten =
+        isTiered
+            ? removed.stream().map(RemovedRange::subject).collect(Collectors.toSet())
+            : Set.of();
     Map<Subject, Boolean> due = new LinkedHashMap<>();
     for (Subject subject : removals) {
       SubjectState before = view.subject(subject);
-      boolean isDue = subject(subject).isRemovalDue();
-      if (isDue != (before != null && before.isRemovalDue())) {
+      boolean isDue = hasRemoval.test(subject(subject));
+      if (isDue != (before != null && hasRemoval.test(before)) || rewritten.contains(subject)) {
         due.put(subject, isDue);
       }
     }
@@ -255,6 +291,7 @@ public final class Applier {
         origins.getOrDefault(submission.origin(), view.origins().get(submission.origin()));
     if (origin == null) {
       forgetSilentOrigins();
+      hasNewOrigin = true;
       origin = OriginState.NEW;
     }
     if (submission.sequence() <= origin.lastSequence()) {
@@ -272,6 +309,25 @@ public final class Applier {
     forgottenOrigins.remove(submission.origin()); // no longer silent
     origins.put(submission.origin(), origin.applied(submission.sequence(), nowMillis, outcome));
     return outcome;
+  }
+
+  /** Bounds the outcomes of abandoned origins; each rejected submission leaves one behind. */
+  private void retireOldOrigins() {
+    List<Map.Entry<Long, OriginState>> newestFirst =
+        new ArrayList<>(new TreeMap<>(view.origins()).entrySet());
+    newestFirst.removeIf(
+        origin ->
+            origins.containsKey(origin.getKey()) || forgottenOrigins.contains(origin.getKey()));
+    newestFirst.sort(Comparator.comparingLong(origin -> -origin.getValue().lastTimeMillis()));
+    long ids = 0;
+    for (Map.Entry<Long, OriginState> origin : newestFirst) {
+      long own = origin.getValue().ids();
+      ids += own;
+      if (own > 0 && ids > MAX_ORIGIN_IDS) {
+        forgottenOrigins.add(origin.getKey());
+        origins.put(origin.getKey(), origin.getValue().retired());
+      }
+    }
   }
 
   private void forgetSilentOrigins() {
@@ -338,6 +394,13 @@ public final class Applier {
     }
     if (command instanceof MarkRemoved mark) {
       return markRemoved(mark);
+    }
+    if (command instanceof Evict evict) {
+      return evict(evict);
+    }
+    if (command instanceof SkipLost skip) {
+      SubjectState state = known(skip.subject());
+      return state == null || !isTiered ? NOT_DONE : answer(tier.skip(skip, state));
     }
     if (command instanceof AdoptSubjects adopt) {
       return adopt(adopt);
@@ -468,14 +531,22 @@ public final class Applier {
   /** Returns the last reserved id. */
   private long reserve(Subject subject, int count) {
     SubjectState state = beforeNextId(subject);
-    return reserveUpTo(subject, state, Math.addExact(state.lastId(), count)).lastId();
+    long lastId = reserveUpTo(subject, state, Math.addExact(state.lastId(), count)).lastId();
+    backlog.addReserved(subject, state, lastId);
+    return lastId;
   }
 
   /** Returns the state whose head the next id follows: after a restore, above the skipped ids. */
   private SubjectState beforeNextId(Subject subject) {
     SubjectState state = subject(subject).createdAt(nowMillis);
     long floor = retention.restoreFloor();
-    return state.lastId() < floor ? reserveUpTo(subject, state, floor) : state;
+    if (state.lastId() >= floor) {
+      return state;
+    }
+    if (!isTiered) { // so many IDs fill the backlog
+      backlog.addReserved(subject, state, floor);
+    }
+    return reserveUpTo(subject, state, floor);
   }
 
   private SubjectState reserveUpTo(Subject subject, SubjectState state, long to) {
@@ -486,7 +557,7 @@ public final class Applier {
     SubjectState after = state.withReserved(from, to, nowMillis);
     add(new ReservedRange(subject, from, to));
     subjects.put(subject, after);
-    backlog.addReserved(subject, state, to);
+
     return after;
   }
 
@@ -499,12 +570,14 @@ public final class Applier {
     for (ExpiringMessage message : expiredMessages) {
       // Messages that a purge or a limit removed still have their row in the expiry index.
       Subject subject = message.subject();
-      if (subject != null && message.id() > subject(subject).kept().removedId()) {
+      if (subject != null
+          && !message.isEvictedRange()
+          && message.id() > subject(subject).kept().removedId()) {
         subjects.put(subject, subject(subject).without(1, message.frameBytes()));
       }
     }
     expiredKeys = view.expiredKeys(nowMillis, expire.maxRows());
-    if (!backlog.isOpen()) {
+    if (removesLocally()) {
       removeUnreadable(expire.maxRows());
     }
     List<Group> searches = new ArrayList<>(view.searchingGroups());
@@ -521,9 +594,16 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
+  /** Returns whether the store removes unreadable messages without waiting for the archiver. */
+  private boolean removesLocally() {
+    return isTiered || !backlog.isOpen();
+  }
+
   private void removeUnreadable(int maxMessages) {
     Map<Long, List<ExpiringMessage>> expiredByNumber =
-        expiredMessages.stream().collect(Collectors.groupingBy(ExpiringMessage::subjectNumber));
+        expiredMessages.stream()
+            .filter(message -> !message.isEvictedRange())
+            .collect(Collectors.groupingBy(ExpiringMessage::subjectNumber));
     for (RemovedRange run : view.unreadable(maxMessages, MAX_REMOVED_BYTES)) {
       long messages = run.messages();
       long bytes = run.bytes();
@@ -614,14 +694,17 @@ public final class Applier {
     if (after.firstId() > state.firstId()) {
       keep(subject, state, backlog.addSubject(subject, after));
     }
-    if (isStored && !backlog.isOpen() && after.firstId() > after.lastId() && after.isRemovalDue()) {
-      removeAll(subject, after);
+    if (isStored && removesLocally() && after.firstId() > after.lastId() && after.isRemovalDue()) {
+      removeAll(subject, subject(subject));
     }
     Retention raised =
         isStored && plan.forgets() ? withFloor(subject, policy, state.lastId()) : null;
     if (raised != null) {
       subjects.put(subject, subject(subject));
       forgotten.add(subject);
+      if (isTiered) {
+        backlog.addForgotten(subject, state);
+      }
       retention = raised;
       work.forgotten(subject);
       endAging(subject, after);
@@ -637,7 +720,12 @@ public final class Applier {
     }
     String prefix =
         tenantPrefixes.stream().filter(subject.name()::startsWith).findFirst().orElse("");
-    return retention.withTenantFloor(policy.subjects(), prefix, id);
+    boolean getsOwnFloor =
+        prefix.isEmpty()
+            && id - Math.max(retention.floor(subject), backlog.state().idFloor())
+                > MAX_SHARED_FLOOR_STEP;
+    return retention.withTenantFloor(
+        getsOwnFloor ? SubjectPattern.only(subject) : policy.subjects(), prefix, id);
   }
 
   /** Removes all messages of a subject from the store. Its state has their sums. */
@@ -674,10 +762,22 @@ public final class Applier {
     }
     long fromId = state.kept().removedId() + 1;
     long toId = Math.min(mark.upToId(), state.firstId() - 1);
-    if (toId >= fromId) {
+    if (isTiered) {
+      tier.remove(mark.subject(), state, toId);
+      removals.add(mark.subject());
+    } else if (toId >= fromId) {
       subjects.put(mark.subject(), state.removedUpTo(toId));
       removed.add(new RemovedRange(mark.subject(), state.number(), fromId, toId, 0, 0));
       removals.add(mark.subject());
+    }
+    return Outcome.NO_IDS;
+  }
+
+  private Outcome evict(Evict evict) {
+    SubjectState state = known(evict.subject());
+    if (state != null && isTiered && range.contains(evict.subject())) {
+      tier.evict(evict, state);
+      removals.add(evict.subject());
     }
     return Outcome.NO_IDS;
   }
@@ -706,11 +806,12 @@ public final class Applier {
   }
 
   private Outcome adopt(AdoptSubjects adopt) {
-    if (!isUntouched()) {
-      return Outcome.NO_IDS;
+    if (isEmbedded()) {
+      backlog.adopt(adopt.incarnation());
+    } else if (isUntouched()) {
+      backlog.adopt(adopt.incarnation());
+      adopt.subjects().forEach(this::adopt);
     }
-    backlog.adopt(adopt.incarnation());
-    adopt.subjects().forEach(this::adopt);
     return Outcome.NO_IDS;
   }
 
@@ -739,10 +840,18 @@ public final class Applier {
   }
 
   private Outcome open(OpenArchive open) {
-    if (isUntouched()) {
+    if (isEmbedded()) {
+      // At the end of the entry, so that all of its commands follow the same rules.
+      enablesArchive = backlog.hasIncarnation();
+    } else if (isUntouched()) {
       backlog.open(open.incarnation());
     }
     return Outcome.NO_IDS;
+  }
+
+  /** Returns whether the shard has run without an archive: with one, it opens at level 1. */
+  private boolean isEmbedded() {
+    return !backlog.isOpen() && view.level() >= FeatureLevel.ISOLATION;
   }
 
   /** Returns whether this log has given out no id yet: all existing subjects were adopted. */
@@ -752,7 +861,9 @@ public final class Applier {
 
   private Outcome markArchived(MarkArchived mark) {
     for (BacklogRange run : backlog.archivedUpTo(mark.upToIndex())) {
-      subjects.put(run.subject(), subject(run.subject()).withArchived(run));
+      if (!run.isForgotten()) {
+        subjects.put(run.subject(), subject(run.subject()).withArchived(run));
+      }
     }
     return Outcome.NO_IDS;
   }
@@ -763,8 +874,10 @@ public final class Applier {
   }
 
   private SubjectState newSubject(Subject subject, long number) {
-    return SubjectState.first(number, nowMillis)
-        .above(Math.max(backlog.state().idFloor(), retention.floor(subject)));
+    SubjectState state =
+        SubjectState.first(number, nowMillis)
+            .above(Math.max(backlog.state().idFloor(), retention.floor(subject)));
+    return isTiered ? state.tiered(false) : state;
   }
 
   private @Nullable SubjectState known(Subject subject) {

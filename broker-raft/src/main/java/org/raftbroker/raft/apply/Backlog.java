@@ -61,6 +61,11 @@ final class Backlog {
     return after.changedAt(logIndex);
   }
 
+  /** Adds a subject that the catalog must delete. */
+  void addForgotten(Subject subject, SubjectState last) {
+    add(BacklogRange.forgotten(logIndex, subject, last.number()));
+  }
+
   private void add(BacklogRange run) {
     state = state.with(run);
     added.add(run);
@@ -77,6 +82,14 @@ final class Backlog {
     state =
         new ArchiveState(
             hasIncarnation() ? state.incarnation() : new Incarnation(newIncarnation, 0), true);
+  }
+
+  /**
+   * Opens the archive of a shard that has run without one. Everything so far counts as archived, so
+   * the archiver finds both databases behind the log, and resynchronizes them.
+   */
+  void enable() {
+    state = new ArchiveState(state.incarnation(), true, logIndex, 0, 0, 0, true);
   }
 
   boolean hasIncarnation() {

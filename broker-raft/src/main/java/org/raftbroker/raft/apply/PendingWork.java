@@ -100,7 +100,7 @@ final class PendingWork {
       cursor.startAfter(state.lastId());
     } else if (startMillis > 0 && state.createdAtMillis() >= startMillis) {
       cursor.startAfter(0);
-    } else if (startMillis > 0 && state.archivedId() < state.firstId()) {
+    } else if (startMillis > 0 && state.evictedId() < state.firstId()) {
       cursor.startAfter(view.firstIdAtOrAfter(subject, startMillis) - 1);
     }
     return cursor.isStarted();

@@ -10,14 +10,16 @@ import org.raftbroker.config.ConfigSection;
  * Whether and how messages move to an archive that all nodes share. YAML section {@code archive};
  * sections {@code cassandra} and {@code postgres} say where it is.
  *
- * @param enabled default false: messages stay in the nodes' own stores. Must be the same on every
- *     node, and must never change for a cluster that has messages
+ * @param enabled default false: messages stay in the nodes' own stores. A running cluster starts to
+ *     use the archive once all members have this setting; afterwards it must stay on
  * @param maxBacklogBytes most bytes on this node that are not archived yet, divided evenly among
  *     the shards; 16 MiB to 16 TiB, default 8 GiB. Above it, publishes are refused with
  *     ARCHIVE_BACKLOG_FULL. One hour without the databases, at 5,000 messages of 256 bytes a
  *     second, needs about 6 GiB
  * @param interval how long messages wait so that more of them move together; 10 ms to 1 h, default
  *     1 s. Shorter intervals make more and smaller transactions
+ * @param localRetention how long nodes keep their copy of an archived message, if their disks have
+ *     room; 0 s to 365 d, default 4 h. Copies that a group needs stay longer
  * @param maxStepMessages most messages that move in one step, give or take a log entry; always
  *     20,000
  * @param maxStepBytes most bytes that move in one step; always 8 MiB. Each archiver holds this much
@@ -27,16 +29,20 @@ public record ArchiveConfig(
     boolean enabled,
     long maxBacklogBytes,
     Duration interval,
+    Duration localRetention,
     int maxStepMessages,
     long maxStepBytes) {
   public static final ArchiveConfig DEFAULT =
-      new ArchiveConfig(false, 8 * GIB, Duration.ofSeconds(1), 20_000, 8L * MIB);
+      new ArchiveConfig(
+          false, 8 * GIB, Duration.ofSeconds(1), Duration.ofHours(4), 20_000, 8L * MIB);
 
   public static ArchiveConfig read(ConfigSection yaml) {
     return new ArchiveConfig(
         yaml.flag("enabled", DEFAULT.enabled),
         yaml.bytes("maxBacklogBytes", DEFAULT.maxBacklogBytes, 16L * MIB, 16 * 1024 * GIB),
         yaml.duration("interval", DEFAULT.interval, Duration.ofMillis(10), Duration.ofHours(1)),
+        yaml.duration(
+            "localRetention", DEFAULT.localRetention, Duration.ZERO, Duration.ofDays(365)),
         DEFAULT.maxStepMessages,
         DEFAULT.maxStepBytes);
   }

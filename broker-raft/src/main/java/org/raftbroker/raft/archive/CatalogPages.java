@@ -1,11 +1,10 @@
 package org.raftbroker.raft.archive;
 
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
-import java.util.Queue;
+import java.util.Objects;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
@@ -19,21 +18,18 @@ final class CatalogPages implements Iterator<Catalog.Page> {
   private static final int MAX_RESERVED_RUNS = 5_000;
 
   private final ShardReader reader;
-  private final Queue<KnownSubject> subjects = new ArrayDeque<>();
-  private String lastName = "";
-  // Where the reserved runs of the first queued subject continue.
+  private final SubjectCursor subjects;
+  // Where the reserved runs of the current subject continue.
   private long nextId = 1;
 
   CatalogPages(ShardReader reader) {
     this.reader = reader;
+    this.subjects = new SubjectCursor(reader);
   }
 
   @Override
   public boolean hasNext() {
-    if (subjects.isEmpty()) {
-      subjects.addAll(reader.subjects("", lastName, MAX_SUBJECTS));
-    }
-    return !subjects.isEmpty();
+    return subjects.current() != null;
   }
 
   @Override
@@ -43,8 +39,8 @@ final class CatalogPages implements Iterator<Catalog.Page> {
     }
     List<ArchivedSubject> rows = new ArrayList<>();
     List<ReservedRange> reserved = new ArrayList<>();
-    while (!subjects.isEmpty() && reserved.size() < MAX_RESERVED_RUNS) {
-      KnownSubject known = subjects.element();
+    while (hasNext() && rows.size() < MAX_SUBJECTS && reserved.size() < MAX_RESERVED_RUNS) {
+      KnownSubject known = Objects.requireNonNull(subjects.current());
       long archivedId = known.state().archivedId();
       ReservedRange run = reader.nextReservedRun(known.subject(), nextId);
       if (run != null && run.fromId() <= archivedId) {
@@ -52,8 +48,8 @@ final class CatalogPages implements Iterator<Catalog.Page> {
             new ReservedRange(run.subject(), run.fromId(), Math.min(run.toId(), archivedId)));
         nextId = run.toId() + 1;
       } else {
-        rows.add(toRow(subjects.remove()));
-        lastName = known.subject().name();
+        rows.add(toRow(known));
+        subjects.advance();
         nextId = 1;
       }
     }
@@ -65,14 +61,28 @@ final class CatalogPages implements Iterator<Catalog.Page> {
     // Only the newest checksum is stored. If its message is in the backlog, a later step records
     // it.
     boolean isHeadArchived = state.head().messageId() <= state.archivedId();
+    return toRow(
+        known,
+        isHeadArchived ? state.head().messageId() : 0,
+        isHeadArchived ? state.head().checksum() : 0);
+  }
+
+  /** Returns a subject's row, given its newest archived message. */
+  static ArchivedSubject toRow(KnownSubject known, long messageId, int checksum) {
+    SubjectState state = known.state();
+    SubjectState.Archived ever = state.archived();
+    long unarchivedIds = state.lastId() - Math.max(state.archivedId(), state.firstId() - 1);
+    long messages = Math.min(ever.messages(), Math.max(0, state.kept().messages() - unarchivedIds));
+    long bytes =
+        messages == ever.messages() ? ever.bytes() : ever.bytes() / ever.messages() * messages;
     return new ArchivedSubject(
         known.subject(),
         state.lastId(),
         state.archivedId(),
-        isHeadArchived ? state.head().messageId() : 0,
-        isHeadArchived ? state.head().checksum() : 0,
-        state.archived().messages(),
-        state.archived().bytes(),
+        messageId,
+        checksum,
+        messages,
+        bytes,
         state.firstId(),
         state.createdAtMillis(),
         known.settings());

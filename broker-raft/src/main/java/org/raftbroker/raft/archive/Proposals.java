@@ -1,33 +1,31 @@
 package org.raftbroker.raft.archive;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command;
 
 /** Lets archivers change a shard through its log. Blocks. */
-final class Proposals {
+record Proposals(ReplicatedShard shard, Waiter waiter) {
   /** Far longer than an entry takes; after that, another leader may have taken over. */
-  private static final long PROPOSAL_SECONDS = 10;
-
-  private Proposals() {}
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** Returns once this replica has applied the command, or throws {@link NotProposedException}. */
-  static void propose(ReplicatedShard shard, Command command) throws InterruptedException {
-    proposeAll(shard, List.of(command));
+  void propose(Command command) throws InterruptedException {
+    proposeAll(List.of(command));
   }
 
   /** Works like {@link #propose} for commands that may share log entries. */
-  static void proposeAll(ReplicatedShard shard, List<? extends Command> commands)
-      throws InterruptedException {
+  void proposeAll(List<? extends Command> commands) throws InterruptedException {
     try {
-      CompletableFuture.allOf(
-              commands.stream().map(shard::propose).toArray(CompletableFuture[]::new))
-          .get(PROPOSAL_SECONDS, TimeUnit.SECONDS);
+      waiter.await(
+          CompletableFuture.allOf(
+              commands.stream().map(shard::propose).toArray(CompletableFuture[]::new)),
+          TIMEOUT);
     } catch (ExecutionException e) {
       throw new NotProposedException(e.getCause());
     } catch (TimeoutException e) {

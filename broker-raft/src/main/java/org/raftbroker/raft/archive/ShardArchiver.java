@@ -8,10 +8,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
@@ -36,30 +36,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves one shard's backlog to the archive, oldest first, while this node leads the shard. It
- * writes messages to the archive and, once they are durable there, subjects to the catalog. Then it
- * appends an entry to the log, which makes every replica delete what was moved. It also removes
- * messages from the archive that a purge or a limit made unreadable. Only touched on one thread,
- * which it blocks.
+ * Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and,
+ * once they are durable there, subjects to the catalog. Then it records that in the log; below
+ * feature level 3, this entry also deletes the local copies. It also removes messages from the
+ * archive that a purge or a limit made unreadable. An instance serves one period of leadership on
+ * one thread, which it blocks.
  *
  * <p>Nothing that it remembers is essential. The starting point is part of the shard's state, and
  * what a step writes depends only on the log, so any node can repeat it, any number of times. A
  * step may therefore stop anywhere, and two leaders may work at the same time for a moment.
  */
 final class ShardArchiver {
-  enum Result {
-    /** Another node leads the shard. */
-    NOT_LEADING,
-    /** There is nothing to do now. */
-    IDLE,
-    /** Everything in the backlog was written. */
-    CAUGHT_UP,
-    /** More is waiting. */
-    MORE
-  }
-
   /** Heap of a run and its last message in an unsettled step, without the subject's name. */
   private static final int RUN_BYTES = 250;
+
+  /** Heap, in all shards together, for steps that wait until the archive has fsynced them. */
+  private static final long MAX_UNSETTLED_BYTES = Runtime.getRuntime().maxMemory() / 8;
 
   /** Most subjects from which one step removes messages. */
   private static final int MAX_REMOVALS = 256;
@@ -79,20 +71,16 @@ final class ShardArchiver {
   private final ShardReader reader;
   private final Archive archive;
   private final Catalog catalog;
-  private final ShardOpening opening;
+  private final ArchiveContext context;
+  private final Resynchronizer resynchronizer;
   private final ArchiveConfig config;
-  private final long maxUnsettledBytes;
-  private final LongSupplier clockMillis;
-  private final ArchiveObserver observer;
+  private final HashRange range;
 
   // Steps that are written but not settled yet, oldest first. The next leader writes them again.
   private final Deque<Written> written = new ArrayDeque<>();
 
-  // After a split, both halves have the same backlog, and each archives its own subjects.
-  private HashRange range = HashRange.ALL;
-
-  private long nextCatalogCheckNanos = System.nanoTime();
-  private long nextRemovalNanos = System.nanoTime();
+  private long nextCatalogCheckNanos;
+  private long nextRemovalNanos;
 
   /** A subject's newest message in a step. */
   private record LastMessage(long id, int checksum) {
@@ -113,101 +101,116 @@ final class ShardArchiver {
       long startNanos,
       Receipt receipt) {}
 
-  /**
-   * @param maxUnsettledBytes heap, in all shards together, for steps that wait until the archive
-   *     has fsynced them; the last one may exceed it
-   */
-  ShardArchiver(
-      ReplicatedShard shard,
-      Archive archive,
-      Catalog catalog,
-      ArchiveConfig config,
-      long maxUnsettledBytes,
-      boolean recover,
-      LongSupplier clockMillis,
-      ArchiveObserver observer) {
+  ShardArchiver(ReplicatedShard shard, ArchiveContext context, Resynchronizer resynchronizer) {
     this.shard = shard;
     this.reader = shard.reader();
-    this.archive = archive;
-    this.catalog = catalog;
-    this.opening = new ShardOpening(shard, archive, catalog, recover);
-    this.config = config;
-    this.maxUnsettledBytes = maxUnsettledBytes;
-    this.clockMillis = clockMillis;
-    this.observer = observer;
+    this.context = context;
+    this.nextCatalogCheckNanos = context.nanoTime();
+    this.nextRemovalNanos = context.nanoTime();
+    this.archive = context.archive();
+    this.catalog = context.catalog();
+    this.config = context.config();
+    this.resynchronizer = resynchronizer;
+    this.range = reader.split().range();
   }
 
   /** Does one step; throws an {@link ArchiveException} if the archive or the catalog fails. */
-  Result step() throws InterruptedException {
-    if (!shard.leads()) {
-      written.clear();
-      return Result.NOT_LEADING;
-    }
+  StepResult step() throws InterruptedException {
     ArchiveState state = reader.archive();
     if (!state.open()) {
-      opening.open();
-      return Result.MORE;
+      return open();
     }
-    if (!range.equals(reader.split().range())) {
-      range = reader.split().range();
-      written.clear(); // these steps may have subjects of the other half
+    if (state.archivedIndex() < 0 && !isTiered() && shard.isRaisingTo(FeatureLevel.ISOLATION)) {
+      return StepResult.IDLE; // a new cluster is about to get the rules that keep local copies
     }
     checkCatalog(state);
     boolean settled = settle(state);
-    Result moved = settled ? Result.MORE : write(state.archivedIndex());
-    return remove() ? Result.MORE : moved;
+    StepResult moved = settled ? StepResult.MORE : write(state.archivedIndex());
+    return remove() ? StepResult.MORE : moved;
+  }
+
+  private StepResult open() throws InterruptedException {
+    ShardOpening opening = new ShardOpening(shard, context);
+    if (shard.awaitsOpening()) {
+      opening.open();
+    } else if (context.ownership().isEnabledEverywhere()) {
+      opening.enable();
+    }
+    return StepResult.IDLE;
+  }
+
+  private boolean isTiered() {
+    return reader.archive().isTiered(reader.level());
+  }
+
+  private boolean isForgotten(Subject subject) {
+    return range.contains(subject)
+        && reader.subject(subject) == null
+        && reader.split().range().equals(range);
   }
 
   private void checkCatalog(ArchiveState state) {
-    if (System.nanoTime() - nextCatalogCheckNanos < 0) {
+    if (context.nanoTime() - nextCatalogCheckNanos < 0) {
       return;
     }
+    String archiveId = context.ownership().archiveId();
+    boolean isUnclaimed = !archiveId.isEmpty() && !catalog.isClaimedBy(archiveId);
     if (catalog.resynchronize(
-        shard.number(), state, clockMillis.getAsLong(), new CatalogPages(reader))) {
+        shard.number(), state, context.nowMillis(), new CatalogPages(reader), this::isForgotten)) {
       log.atInfo()
           .addKeyValue("shard", shard.number())
           .addKeyValue("archivedIndex", state.archivedIndex())
           .log("catalog was behind the log and has been resynchronized");
     }
-    nextCatalogCheckNanos = System.nanoTime() + CATALOG_CHECK_NANOS;
+    if (isUnclaimed) { // only now, because the resynchronization has rejected another cluster's
+      // rows
+      catalog.claim(archiveId);
+    }
+    nextCatalogCheckNanos = context.nanoTime() + CATALOG_CHECK_NANOS;
   }
 
   /** Writes the next part of the backlog to the archive. */
-  private Result write(long archivedIndex) throws InterruptedException {
+  private StepResult write(long archivedIndex) {
     Written last = written.peekLast();
     if (written.stream().mapToLong(Written::heapBytes).sum()
-        >= maxUnsettledBytes / shard.range().modulus()) {
-      return Result.IDLE;
+        >= MAX_UNSETTLED_BYTES / shard.range().modulus()) {
+      return StepResult.IDLE;
     }
     long afterIndex = last == null ? archivedIndex : last.upToIndex;
     List<BacklogRange> runs =
         reader.backlog(afterIndex, config.maxStepMessages(), config.maxStepBytes());
     if (runs.isEmpty()) {
-      return Result.IDLE;
+      return StepResult.IDLE;
     }
-    long startNanos = System.nanoTime();
+    long startNanos = context.nanoTime();
     List<BacklogRange> joined =
         BacklogRange.joined(runs.stream().filter(run -> range.contains(run.subject())).toList());
     List<StoredMessage> messages = new ArrayList<>();
     for (BacklogRange run : joined) {
       if (run.messages() > 0 && !read(run, messages)) {
-        return Result.MORE;
+        return StepResult.MORE;
       }
     }
+    long upToIndex = runs.get(runs.size() - 1).logIndex();
+    List<StoredMessage> kept = messages.stream().filter(this::isKept).toList();
+    if (isTiered()) {
+      resynchronizer.check();
+    }
     Receipt receipt =
-        await(
-            archive.write(
-                messages.stream().filter(this::isKept).toList(), clockMillis.getAsLong()));
+        ArchiveException.join(archive.write(kept, startIds(reader, kept), context.nowMillis()));
+    if (isTiered()) {
+      resynchronizer.onWritten(upToIndex, kept);
+    }
     Map<Subject, LastMessage> lastMessages = new HashMap<>();
     messages.forEach(message -> lastMessages.put(message.subject(), LastMessage.of(message)));
     long bytes = joined.stream().mapToLong(BacklogRange::bytes).sum();
     written.add(
         new Written(
             afterIndex,
-            runs.get(runs.size() - 1).logIndex(),
+            upToIndex,
             joined,
             lastMessages,
-            messages.size(),
+            (int) joined.stream().mapToLong(BacklogRange::messages).sum(),
             bytes,
             joined.stream().mapToLong(run -> RUN_BYTES + run.subject().name().length()).sum(),
             startNanos,
@@ -216,12 +219,12 @@ final class ShardArchiver {
         runs.stream().mapToLong(run -> Math.max(1, run.messages())).sum()
                 >= config.maxStepMessages()
             || runs.stream().mapToLong(BacklogRange::bytes).sum() >= config.maxStepBytes();
-    return full ? Result.MORE : Result.CAUGHT_UP;
+    return full ? StepResult.MORE : StepResult.CAUGHT_UP;
   }
 
   /**
-   * Records the oldest written step in the catalog, and makes every replica delete what it moved.
-   * Waits until the archive can no longer lose the step.
+   * Records the oldest written step in the catalog and in the log. Waits until the archive can no
+   * longer lose the step.
    *
    * @return false if no step can be settled now
    */
@@ -243,14 +246,32 @@ final class ShardArchiver {
       written.clear();
       return true; // another leader did this step, so our sums are wrong
     }
-    nextCatalogCheckNanos = System.nanoTime(); // stays due if the catalog rejects the step
+    nextCatalogCheckNanos = context.nanoTime(); // stays due if the catalog rejects the step
     catalog.record(recorded);
     nextCatalogCheckNanos += CATALOG_CHECK_NANOS;
-    Proposals.propose(shard, new MarkArchived(step.upToIndex));
+    context.proposals(shard).propose(new MarkArchived(step.upToIndex));
     written.remove();
-    observer.onArchived(
-        shard.number(), step.messages, step.bytes, System.nanoTime() - step.startNanos);
+    context
+        .observer()
+        .onArchived(
+            shard.number(), step.messages, step.bytes, context.nanoTime() - step.startNanos);
     return true;
+  }
+
+  /**
+   * Returns where reads and removals of the subjects of these messages can start at the earliest.
+   */
+  static ToLongFunction<Subject> startIds(ShardReader reader, List<StoredMessage> messages) {
+    Map<Subject, Long> startIds = new HashMap<>();
+    for (StoredMessage message : messages) {
+      startIds.computeIfAbsent(
+          message.subject(),
+          subject -> {
+            SubjectState state = reader.subject(subject);
+            return state == null ? 1 : state.archiveRemovedId() + 1;
+          });
+    }
+    return subject -> startIds.getOrDefault(subject, 1L);
   }
 
   private boolean isKept(StoredMessage message) {
@@ -259,13 +280,13 @@ final class ShardArchiver {
 
   /** Removes a batch of unreadable messages from the archive; returns whether more are waiting. */
   private boolean remove() throws InterruptedException {
-    if (System.nanoTime() - nextRemovalNanos < 0) {
+    if (context.nanoTime() - nextRemovalNanos < 0) {
       return false;
     }
-    List<KnownSubject> page = reader.removalsDue(MAX_REMOVALS);
+    List<KnownSubject> page = reader.archiveRemovalsDue(MAX_REMOVALS);
     List<KnownSubject> due =
         page.stream()
-            .filter(known -> known.state().kept().removedId() < lastRemovableId(known))
+            .filter(known -> known.state().archiveRemovedId() < lastRemovableId(known))
             .toList();
     List<CompletableFuture<Long>> removals = new ArrayList<>();
     List<MarkRemoved> marks = new ArrayList<>();
@@ -274,22 +295,23 @@ final class ShardArchiver {
       while (removals.size() < Math.min(due.size(), i + CONCURRENT_REMOVALS)) {
         removals.add(startRemoval(due.get(removals.size())));
       }
-      long upToId = await(removals.get(i));
+      long upToId = ArchiveException.join(removals.get(i));
       marks.add(new MarkRemoved(due.get(i).subject(), upToId));
       hasMore |= upToId < lastRemovableId(due.get(i));
     }
-    Proposals.proposeAll(shard, marks);
+    context.proposals(shard).proposeAll(marks);
     // The pause lets one tombstone cover many messages of a busy subject.
-    nextRemovalNanos = System.nanoTime() + (hasMore ? 0 : config.interval().toNanos());
+    nextRemovalNanos = context.nanoTime() + (hasMore ? 0 : config.interval().toNanos());
     return hasMore;
   }
 
   private CompletableFuture<Long> startRemoval(KnownSubject due) {
     return archive.remove(
         due.subject(),
-        due.state().kept().removedId() + 1,
+        due.state().archiveRemovedId() + 1,
         lastRemovableId(due),
-        reader.lastTimeMillis());
+        lastRemovableId(due) == due.state().lastId(),
+        Math.max(reader.lastTimeMillis(), context.nowMillis()));
   }
 
   /** Leaves out messages that are not archived yet, because they may still be written. */
@@ -302,46 +324,40 @@ final class ShardArchiver {
     long nextId = run.fromId();
     long bytesLeft = run.bytes();
     while (nextId <= run.toId()) {
-      long wantedId = nextId;
       int maxBytes = (int) Math.min(bytesLeft, MAX_READ_BYTES);
-      for (StoredMessage message : reader.stored(run.subject(), nextId, maxBytes)) {
-        if (message.id() != nextId || nextId > run.toId()) {
-          break;
-        }
-        messages.add(message);
-        bytesLeft -= message.frame().length;
-        nextId++;
+      List<StoredMessage> page =
+          reader.stored(run.subject(), nextId, maxBytes).stream()
+              .takeWhile(message -> message.id() <= run.toId())
+              .toList();
+      if (page.isEmpty()) {
+        break;
       }
-      if (nextId == wantedId) {
-        if (reader.archivedId(run.subject()) >= wantedId) {
-          return false;
-        }
-        throw new IllegalStateException(
-            String.format(
-                "message %s of \"%s\" is in the archive backlog but not in the store",
-                wantedId, run.subject()));
-      }
+      messages.addAll(page);
+      bytesLeft -= LocalBatch.size(page);
+      nextId = page.get(page.size() - 1).id() + 1;
     }
-    return true;
-  }
-
-  /** Waits for a result of the archive. */
-  static <T extends @Nullable Object> T await(CompletableFuture<T> answer)
-      throws InterruptedException {
-    try {
-      return answer.get();
-    } catch (ExecutionException e) {
-      if (e.getCause() instanceof ArchiveException failure) {
-        throw new ArchiveException(String.valueOf(failure.getMessage()), failure);
-      }
-      throw new IllegalStateException("the archive failed unexpectedly", e.getCause());
+    // From feature level 3 on, messages in the backlog may also expire or be purged.
+    if (bytesLeft == 0 || isTiered()) {
+      return true;
     }
+    if (reader.evictedId(run.subject()) >= run.fromId()) {
+      return false;
+    }
+    throw new IllegalStateException(
+        String.format(
+            "messages %s to %s of \"%s\" are in the archive backlog but not all in the store",
+            run.fromId(), run.toId(), run.subject()));
   }
 
   private ArchiveStep recorded(ArchiveState state, Written step) {
     Map<Subject, List<BacklogRange>> runsBySubject = new LinkedHashMap<>();
     List<ReservedRange> reserved = new ArrayList<>();
+    List<Subject> forgotten = new ArrayList<>();
     for (BacklogRange run : step.runs) {
+      if (run.isForgotten()) {
+        forgotten.add(run.subject());
+        continue;
+      }
       runsBySubject.computeIfAbsent(run.subject(), s -> new ArrayList<>()).add(run);
       if (run.isReserved()) {
         reserved.add(reservedUpTo(run));
@@ -355,10 +371,11 @@ final class ShardArchiver {
         state.incarnation(),
         step.afterIndex,
         step.upToIndex,
+        forgotten,
         subjects,
         reserved,
         reader.archive().backlogMessages() - step.messages,
-        clockMillis.getAsLong());
+        context.nowMillis());
   }
 
   /** Returns a subject as it is after these runs were archived. */
@@ -369,17 +386,14 @@ final class ShardArchiver {
       throw new IllegalStateException(
           "\"" + subject + "\" is in the archive backlog but not in the store");
     }
-    return new ArchivedSubject(
-        subject,
-        before.lastId(),
-        runs.stream().mapToLong(BacklogRange::toId).reduce(before.archivedId(), Math::max),
-        last == null ? 0 : last.id(),
-        last == null ? 0 : last.checksum(),
-        before.archived().messages() + runs.stream().mapToLong(BacklogRange::messages).sum(),
-        before.archived().bytes() + runs.stream().mapToLong(BacklogRange::bytes).sum(),
-        before.firstId(),
-        before.createdAtMillis(),
-        reader.settings(subject));
+    SubjectState after = before;
+    for (BacklogRange run : runs) {
+      after = after.withArchived(run);
+    }
+    KnownSubject known = new KnownSubject(subject, after, reader.settings(subject));
+    return last == null
+        ? CatalogPages.toRow(known, 0, 0)
+        : CatalogPages.toRow(known, last.id(), last.checksum());
   }
 
   /** Returns the whole reserved run whose newest part is this one, so that it stays one row. */

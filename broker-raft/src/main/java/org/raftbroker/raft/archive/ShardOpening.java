@@ -11,10 +11,8 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.AdoptSubjects;
 import org.raftbroker.raft.command.Command.AdoptedSubject;
 import org.raftbroker.raft.command.Command.OpenArchive;
-import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
@@ -31,7 +29,7 @@ import org.slf4j.LoggerFactory;
  *   <li>The log gets its incarnation: 1 if the catalog does not know the shard; one more than the
  *       newest if it does, and the node was started to recover from the archive. From here on the
  *       log can be distinguished from any other.
- *   <li>A new cluster creates the archive.
+ *   <li>The cluster claims both databases; a new cluster also creates them.
  *   <li>The catalog begins the incarnation. In the same transaction, it skips as many ids of every
  *       subject as can have been given out without being archived.
  *   <li>The log adopts the subjects of the catalog.
@@ -39,9 +37,10 @@ import org.slf4j.LoggerFactory;
  *       ArchiveState#idFloor}.
  * </ol>
  *
- * @param recover whether to start from the archive if it knows the shard
+ * <p>A shard that has run without an archive only claims the databases and opens, see {@link
+ * #enable}.
  */
-record ShardOpening(ReplicatedShard shard, Archive archive, Catalog catalog, boolean recover) {
+record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
   private static final Logger log = LoggerFactory.getLogger(ShardOpening.class);
 
   private static final int PAGE_SUBJECTS = 500;
@@ -51,27 +50,29 @@ record ShardOpening(ReplicatedShard shard, Archive archive, Catalog catalog, boo
 
   /** Opens the shard completely, or throws an {@link ArchiveException} that says why not. */
   void open() throws InterruptedException {
-    Optional<ArchivedShard> known = catalog.shard(shard.number());
+    Optional<ArchivedShard> known = context.catalog().shard(shard.number());
     Incarnation incarnation = shard.reader().archive().incarnation();
     if (incarnation.number() == 0) {
       long logId = ThreadLocalRandom.current().nextLong();
-      Proposals.propose(shard, new AdoptSubjects(new Incarnation(number(known), logId), List.of()));
+      context
+          .proposals(shard)
+          .propose(new AdoptSubjects(new Incarnation(number(known), logId), List.of()));
       incarnation = shard.reader().archive().incarnation();
       if (incarnation.number() == 0) {
         throw new ArchiveException(
             String.format(
-                "shard %s has messages from a time without an archive, which cannot be added later;"
-                    + " set archive.enabled to false, or start a new cluster and publish them"
-                    + " there",
+                "shard %s has messages from a time without an archive, which can be added only from feature level 3 on; set archive.enabled to false, and finalize the upgrade first",
                 shard.number()));
       }
     }
-    if (incarnation.number() == 1) {
-      ShardArchiver.await(archive.create());
+    if (!context.ownership().claim(incarnation.number() == 1)) {
+      return;
     }
-    catalog.open(shard.number(), incarnation, known.isEmpty() ? 0 : ArchiveState.SKIPPED_IDS);
+    context
+        .catalog()
+        .open(shard.number(), incarnation, known.isEmpty() ? 0 : ArchiveState.SKIPPED_IDS);
     long subjects = adopt(incarnation);
-    Proposals.propose(shard, new OpenArchive(incarnation.number()));
+    context.proposals(shard).propose(new OpenArchive(incarnation.number()));
     if (incarnation.number() > 1) {
       report(subjects, known);
     }
@@ -81,12 +82,27 @@ record ShardOpening(ReplicatedShard shard, Archive archive, Catalog catalog, boo
         .log("shard opened with an archive");
   }
 
+  /** Opens the archive of a running shard. Resynchronization then fills both databases. */
+  void enable() throws InterruptedException {
+    if (!context.ownership().claim(true)) {
+      return;
+    }
+    // All shards get the same log ID, because the catalog derives a split shard's from its root.
+    Incarnation incarnation = new Incarnation(1, context.ownership().archiveId().hashCode());
+    context
+        .proposals(shard)
+        .proposeAll(
+            List.of(
+                new AdoptSubjects(incarnation, List.of()), new OpenArchive(incarnation.number())));
+    log.atInfo().addKeyValue("shard", shard.number()).log("archive enabled");
+  }
+
   /** Returns the number of the incarnation to begin. */
   private long number(Optional<ArchivedShard> known) {
     if (known.isEmpty()) {
       return 1;
     }
-    if (!recover) {
+    if (!context.recover()) {
       throw new ArchiveException(
           String.format(
               "shard %s is empty on this cluster, but the catalog has %s subjects of it; to"
@@ -102,14 +118,14 @@ record ShardOpening(ReplicatedShard shard, Archive archive, Catalog catalog, boo
     long adopted = 0;
     String last = "";
     while (true) {
-      List<ArchivedSubject> page = catalog.subjects(shard.number(), last, PAGE_SUBJECTS);
+      List<ArchivedSubject> page = context.catalog().subjects(shard.number(), last, PAGE_SUBJECTS);
       if (page.isEmpty()) {
         return adopted;
       }
       Map<Subject, List<ReservedRange>> reserved =
-          catalog.reserved(page.stream().map(ArchivedSubject::subject).toList());
+          context.catalog().reserved(page.stream().map(ArchivedSubject::subject).toList());
       for (AdoptSubjects entry : entries(incarnation, page, reserved)) {
-        Proposals.propose(shard, entry);
+        context.proposals(shard).propose(entry);
       }
       adopted += page.size();
       last = page.get(page.size() - 1).subject().name();

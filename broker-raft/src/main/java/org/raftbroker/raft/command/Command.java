@@ -15,6 +15,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 
 /** A change to one shard; every replica applies the commands of the Raft log in the same order. */
@@ -284,7 +285,7 @@ public sealed interface Command {
 
   /**
    * Adopts subjects from the archive before it is opened; those that are known already are adopted
-   * again. Has an effect only in a log that has given out no id.
+   * again. Has an effect only if {@link OpenArchive} would have one.
    *
    * @param incarnation the first such command decides it; later ones do not change it
    */
@@ -321,7 +322,7 @@ public sealed interface Command {
 
   /**
    * Opens the archive: from here on, ids may be given out, and what gets one must be archived. Has
-   * an effect once per log, and only if the log has given out no id.
+   * an effect once per log. Below feature level 3, the log must not have given out an ID.
    */
   record OpenArchive(long incarnation) implements Command {}
 
@@ -335,4 +336,41 @@ public sealed interface Command {
 
   /** Removes everything up to this log index from the backlog, because it is in the archive. */
   record MarkArchived(long upToIndex) implements Command {}
+
+  /**
+   * Lets replicas delete their copies of a subject's oldest local messages, which the leader has
+   * found in the archive. Also records the ranges of messages that left the store without them. Has
+   * no effect unless it continues the subject's last such command.
+   *
+   * @param ranges the messages among these IDs, in ID order
+   */
+  record Evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges)
+      implements Command {
+    public Evict {
+      ranges = List.copyOf(ranges);
+    }
+
+    @Override
+    public int weight() {
+      return OVERHEAD_BYTES
+          + NewMessage.UTF8_BYTES_PER_CHAR * subject.name().length()
+          + 2 * ID_RUN_BYTES * ranges.size();
+    }
+
+    @Override
+    public int minLevel() {
+      return FeatureLevel.ISOLATION;
+    }
+  }
+
+  /**
+   * Gives up evicted messages that the archive has lost, so that readers continue after them.
+   * Returns how many messages it has skipped; one command skips a limited number of ranges.
+   */
+  record SkipLost(Subject subject, long fromId, long toId) implements SubjectCommand {
+    @Override
+    public int minLevel() {
+      return FeatureLevel.ISOLATION;
+    }
+  }
 }

@@ -44,6 +44,7 @@ import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
+import org.raftbroker.raft.command.Command.Evict;
 import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
@@ -58,12 +59,14 @@ import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
 import org.raftbroker.raft.command.Command.SkipIds;
+import org.raftbroker.raft.command.Command.SkipLost;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Command.UpdateSubject;
 import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 
@@ -189,6 +192,27 @@ public final class CommandCodec {
       proto.getDeleteSubjectBuilder().setSubject(delete.subject().name());
     } else if (command instanceof MarkRemoved mark) {
       proto.getMarkRemovedBuilder().setSubject(mark.subject().name()).setUpToId(mark.upToId());
+    } else if (command instanceof Evict evict) {
+      var builder =
+          proto
+              .getEvictBuilder()
+              .setSubject(evict.subject().name())
+              .setFromId(evict.fromId())
+              .setToId(evict.toId());
+      for (EvictedRange range : evict.ranges()) {
+        builder
+            .addRangesBuilder()
+            .setFromId(range.fromId())
+            .setToId(range.toId())
+            .setExpiresFromMillis(range.expiresFromMillis())
+            .setExpiresByMillis(range.expiresByMillis());
+      }
+    } else if (command instanceof SkipLost skip) {
+      proto
+          .getSkipLostBuilder()
+          .setSubject(skip.subject().name())
+          .setFromId(skip.fromId())
+          .setToId(skip.toId());
     } else if (command instanceof MarkArchived mark) {
       proto.getMarkArchivedBuilder().setUpToIndex(mark.upToIndex());
     } else if (command instanceof ReplaceClusterMap replace) {
@@ -273,6 +297,28 @@ public final class CommandCodec {
       }
       case DELETE_SUBJECT ->
           new DeleteSubject(subject(known(proto.getDeleteSubject()).getSubject(), subjects));
+      case EVICT -> {
+        var evict = known(proto.getEvict());
+        yield new Evict(
+            subject(evict.getSubject(), subjects),
+            evict.getFromId(),
+            evict.getToId(),
+            evict.getRangesList().stream()
+                .map(CommandCodec::known)
+                .map(
+                    range ->
+                        new EvictedRange(
+                            range.getFromId(),
+                            range.getToId(),
+                            range.getExpiresFromMillis(),
+                            range.getExpiresByMillis(),
+                            false))
+                .toList());
+      }
+      case SKIP_LOST -> {
+        var skip = known(proto.getSkipLost());
+        yield new SkipLost(subject(skip.getSubject(), subjects), skip.getFromId(), skip.getToId());
+      }
       case MARK_REMOVED -> {
         var mark = known(proto.getMarkRemoved());
         yield new MarkRemoved(subject(mark.getSubject(), subjects), mark.getUpToId());

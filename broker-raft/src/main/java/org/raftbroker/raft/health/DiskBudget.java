@@ -43,6 +43,14 @@ public record DiskBudget(long totalBytes, long reserveBytes) {
     return Math.max(MIB, reserveBytes / 16 / shards);
   }
 
+  /**
+   * Returns how many bytes of messages a node with an archive keeps: half of the disk, which leaves
+   * room for the backlog during an outage, and none if the disk is close to its reserve.
+   */
+  public long localCopyBytes(long freeBytes) {
+    return freeBytes < 2 * reserveBytes ? 0 : totalBytes / 2;
+  }
+
   /** Returns the space for one merge of a store's files. */
   public long mergeBytes() {
     return reserveBytes / 2;

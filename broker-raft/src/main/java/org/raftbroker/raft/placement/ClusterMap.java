@@ -24,6 +24,7 @@ import org.raftbroker.message.Layout;
  * @param id the cluster's id; empty until the first node has registered
  * @param backupMillis the latest time that a backup can restore; 0 if none was made
  * @param targetShards shards are split until there are so many; 0 if none ever was
+ * @param archiveId also recorded in both databases; empty until the cluster has claimed them
  */
 public record ClusterMap(
     int replicas,
@@ -35,6 +36,7 @@ public record ClusterMap(
     Levels levels,
     long backupMillis,
     int targetShards,
+    String archiveId,
     UnknownFields unknown) {
 
   public ClusterMap {
@@ -56,6 +58,7 @@ public record ClusterMap(
         Levels.ofNewCluster(),
         0,
         0,
+        "",
         UnknownFields.NONE);
   }
 
@@ -122,6 +125,7 @@ public record ClusterMap(
             levels,
             backupMillis,
             targetShards,
+            archiveId,
             unknown);
     return map.commonLevel() == commonLevel() ? map : map.withLevels(levels.withTimer(0, 0));
   }
@@ -137,6 +141,7 @@ public record ClusterMap(
         levels,
         backupMillis,
         targetShards,
+        archiveId,
         unknown);
   }
 
@@ -157,6 +162,7 @@ public record ClusterMap(
         levels,
         backupMillis,
         targetShards,
+        archiveId,
         unknown);
   }
 
@@ -185,6 +191,7 @@ public record ClusterMap(
         levels,
         backupMillis,
         target,
+        archiveId,
         unknown);
   }
 
@@ -199,6 +206,7 @@ public record ClusterMap(
         levels,
         backupMillis,
         targetShards,
+        archiveId,
         unknown);
   }
 
@@ -213,6 +221,7 @@ public record ClusterMap(
         levels,
         backupMillis,
         targetShards,
+        archiveId,
         unknown);
   }
 
@@ -227,6 +236,7 @@ public record ClusterMap(
         changed,
         backupMillis,
         targetShards,
+        archiveId,
         unknown);
   }
 
@@ -241,6 +251,22 @@ public record ClusterMap(
         levels,
         millis,
         targetShards,
+        archiveId,
+        unknown);
+  }
+
+  public ClusterMap withArchiveId(String claimed) {
+    return new ClusterMap(
+        replicas,
+        paused,
+        members,
+        placements,
+        accessPolicy,
+        id,
+        levels,
+        backupMillis,
+        targetShards,
+        claimed,
         unknown);
   }
 }

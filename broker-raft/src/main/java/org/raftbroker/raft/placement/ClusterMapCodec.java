@@ -34,6 +34,7 @@ public final class ClusterMapCodec {
             .setClusterId(map.id())
             .setBackupMillis(map.backupMillis())
             .setTargetShards(map.targetShards())
+            .setArchiveId(map.archiveId())
             .setLevel(map.levels().level())
             .setTargetLevel(map.levels().target())
             .setSupportedSinceMillis(map.levels().supportedSinceMillis())
@@ -49,6 +50,7 @@ public final class ClusterMapCodec {
               .setDisk(member.disk())
               .setVersion(member.version())
               .setSupportedLevel(member.supportedLevel())
+              .setHasArchive(member.hasArchive())
               .setUnknownFields(map.unknown().ofMember(member.id()))
               .setState(
                   org.raftbroker.proto.cluster.ClusterMember.State.valueOf(member.state().name())));
@@ -75,7 +77,8 @@ public final class ClusterMapCodec {
               member.getDisk(),
               fromProto(member.getState()),
               member.getVersion(),
-              member.getSupportedLevel()));
+              member.getSupportedLevel(),
+              member.getHasArchive()));
     }
     List<List<String>> placements = new ArrayList<>();
     for (ShardPlacement shard : proto.getShardsList()) {
@@ -95,6 +98,7 @@ public final class ClusterMapCodec {
             proto.getFinalizeAtMillis()),
         proto.getBackupMillis(),
         proto.getTargetShards(),
+        proto.getArchiveId(),
         UnknownFields.of(proto));
   }
 

@@ -9,6 +9,7 @@ package org.raftbroker.raft.placement;
  * @param disk name of its data directory; a member that lost its disk has another one
  * @param version of the program that it last ran; empty until it has registered
  * @param supportedLevel the highest feature level of that program; 0 until it has registered
+ * @param hasArchive whether that program was configured for the archive
  */
 public record ClusterMember(
     String id,
@@ -18,7 +19,8 @@ public record ClusterMember(
     String disk,
     State state,
     String version,
-    int supportedLevel) {
+    int supportedLevel,
+    boolean hasArchive) {
 
   /** What a member may do. */
   public enum State {
@@ -31,14 +33,19 @@ public record ClusterMember(
 
   /** Creates a member that has not registered yet. */
   public ClusterMember(String id, String grpc, String raft, String http, String disk, State state) {
-    this(id, grpc, raft, http, disk, state, "", 0);
+    this(id, grpc, raft, http, disk, state, "", 0, false);
   }
 
   public ClusterMember withProgram(String newVersion, int newLevel) {
-    return new ClusterMember(id, grpc, raft, http, disk, state, newVersion, newLevel);
+    return new ClusterMember(id, grpc, raft, http, disk, state, newVersion, newLevel, hasArchive);
+  }
+
+  public ClusterMember withArchive(boolean isEnabled) {
+    return new ClusterMember(id, grpc, raft, http, disk, state, version, supportedLevel, isEnabled);
   }
 
   public ClusterMember withState(State changed) {
-    return new ClusterMember(id, grpc, raft, http, disk, changed, version, supportedLevel);
+    return new ClusterMember(
+        id, grpc, raft, http, disk, changed, version, supportedLevel, hasArchive);
   }
 }

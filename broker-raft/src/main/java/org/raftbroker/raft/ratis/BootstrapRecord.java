@@ -236,4 +236,8 @@ final class BootstrapRecord {
     level = nextLevel;
     state = next;
   }
+
+  synchronized int level() {
+    return level;
+  }
 }

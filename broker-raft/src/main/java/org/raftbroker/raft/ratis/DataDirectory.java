@@ -11,6 +11,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Properties;
 import java.util.UUID;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.health.Disk;
 import org.raftbroker.raft.health.DiskBudget;
 import org.raftbroker.raft.health.DiskConfig;
@@ -61,6 +62,7 @@ public final class DataDirectory implements AutoCloseable {
   private static final int OTHER_ACCESS = 0007;
 
   private static final String SHARDS = "shards";
+  private static final String ARCHIVE = "archive";
   private static final String DISK = "disk";
 
   private final Path root;
@@ -95,10 +97,10 @@ public final class DataDirectory implements AutoCloseable {
       wanted.setProperty("cluster", cluster);
       wanted.setProperty("node", nodeId);
       wanted.setProperty(SHARDS, Integer.toString(shards));
-      wanted.setProperty("archive", Boolean.toString(archive));
+      wanted.setProperty(ARCHIVE, Boolean.toString(archive));
       Path file = root.resolve("node.properties");
       if (Files.exists(file)) {
-        wanted = check(wanted, file);
+        wanted = check(wanted, file, BootstrapRecord.read(root.resolve("bootstrap")).level());
       } else {
         requireUnused(root);
         wanted.setProperty(DISK, UUID.randomUUID().toString());
@@ -165,13 +167,26 @@ public final class DataDirectory implements AutoCloseable {
     return channel;
   }
 
-  private static Properties check(Properties wanted, Path file) throws IOException {
+  private static Properties check(Properties wanted, Path file, int level) throws IOException {
     Properties found = Durable.read(file);
     if (!wanted.getProperty(SHARDS).equals(found.getProperty(SHARDS))) {
       throw new IOException(
           String.format(
               "%s belongs to a cluster that began with shards \"%s\", the configuration says \"%s\"; set cluster.shards back, also after a split: only 'brokerctl cluster split' adds shards",
               file.getParent(), found.getProperty(SHARDS), wanted.getProperty(SHARDS)));
+    }
+    boolean addsArchive =
+        Boolean.parseBoolean(wanted.getProperty(ARCHIVE))
+            && !Boolean.parseBoolean(found.getProperty(ARCHIVE));
+    if (addsArchive && level < FeatureLevel.ISOLATION) {
+      throw new IOException(
+          String.format(
+              "%s belongs to a cluster at feature level %s, but enabling the archive needs level %s; start without archive.enabled, and run 'brokerctl cluster finalize' first",
+              file.getParent(), level, FeatureLevel.ISOLATION));
+    }
+    if (addsArchive) {
+      wanted.remove(
+          ARCHIVE); // the file stays as it is, so that an incomplete rollout can be undone
     }
     for (String key : wanted.stringPropertyNames()) {
       if (!wanted.getProperty(key).equals(found.getProperty(key))) {
@@ -198,6 +213,11 @@ public final class DataDirectory implements AutoCloseable {
   /** Returns the id of the cluster that the data belongs to; empty while it is unknown. */
   public String clusterId() {
     return bootstrap.clusterId();
+  }
+
+  /** Returns the feature level that a program needs for this disk. */
+  public int level() {
+    return bootstrap.level();
   }
 
   public Path clusterTimeFile() {

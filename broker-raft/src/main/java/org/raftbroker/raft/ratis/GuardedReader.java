@@ -19,6 +19,7 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.storage.ShardReader;
@@ -91,6 +92,21 @@ final class GuardedReader implements ShardReader {
   @Override
   public ArchiveState archive() {
     return read(ShardReader::archive);
+  }
+
+  @Override
+  public int level() {
+    return read(ShardReader::level);
+  }
+
+  @Override
+  public List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit) {
+    return read(subject, reader -> reader.evictedRanges(subject, fromId, limit));
+  }
+
+  @Override
+  public List<KnownSubject> archiveRemovalsDue(int limit) {
+    return read(reader -> reader.archiveRemovalsDue(limit));
   }
 
   @Override

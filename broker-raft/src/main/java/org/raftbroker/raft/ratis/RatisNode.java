@@ -404,6 +404,11 @@ public final class RatisNode implements AutoCloseable {
     return Math.max(0, data.disk.freeBytes() - data.budget().reserveBytes());
   }
 
+  /** Returns how many bytes of messages that are also in the archive the disk should hold now. */
+  public long localCopyBytes() {
+    return data.budget().localCopyBytes(data.disk.freeBytes());
+  }
+
   public ForwardedSubmissions forwardedSubmissions() {
     return (shard, submissions) ->
         shard >= 0 && shard < shards.all().size()

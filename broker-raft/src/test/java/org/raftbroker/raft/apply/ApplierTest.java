@@ -43,6 +43,7 @@ import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CommandBatch;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
+import org.raftbroker.raft.command.Command.Evict;
 import org.raftbroker.raft.command.Command.Expire;
 import org.raftbroker.raft.command.Command.MarkArchived;
 import org.raftbroker.raft.command.Command.MarkRemoved;
@@ -56,6 +57,7 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Command.SingleCommand;
+import org.raftbroker.raft.command.Command.SkipLost;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Command.SubjectCommand;
 import org.raftbroker.raft.command.Command.UpdateSubject;
@@ -68,8 +70,10 @@ import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
@@ -146,6 +150,8 @@ final class ApplierTest {
                             .setAttempts(2)
                             .build()))),
             new RaiseLevel(FeatureLevel.FIRST),
+            new Evict(ORDERS, 1, 2, List.of(new EvictedRange(1, 2, 3, 4, false))),
+            new SkipLost(ORDERS, 1, 2),
             new PruneSubjects(),
             new ReplaceClusterMap(0, ByteString.copyFromUtf8("map")),
             new SplitShard(HashRange.ALL, Map.of("n1", "host:1")));
@@ -417,6 +423,41 @@ final class ApplierTest {
     assertThat(store.view().origins()).containsOnlyKeys(2L, 3L);
   }
 
+  /** Each rejected submission abandons an origin, whose outcomes used to stay for an hour. */
+  @Test
+  void abandonedOriginsLoseTheirOutcomesAndAreNeverAppliedTwice() {
+    apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
+    Command large = new CommandBatch(Collections.nCopies(100_000, new ReserveIds(ORDERS, 1)));
+    for (long origin = 1; origin <= 8; origin++) {
+      submit(origin, origin, 1, large);
+    }
+
+    var remembered = Map.copyOf(store.view().origins());
+    assertThat(remembered.values().stream().mapToLong(OriginState::ids).sum()).isEqualTo(600_000);
+    assertThat(submit(9, 1, 1, large)).isEqualTo(Outcome.OUT_OF_ORDER);
+    store.close();
+    store = stores.open(directory.resolve("store"));
+    assertThat(store.view().origins()).isEqualTo(remembered);
+  }
+
+  /** A key for one subject outside any tenant used to push all new subjects beyond 32 bits. */
+  @Test
+  void aForgottenSubjectWithHighIdsRaisesOnlyItsOwnFloor() {
+    apply(1, new RaiseLevel(FeatureLevel.ISOLATION));
+    apply(
+        2,
+        new ReplaceRetention(
+            1,
+            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1))));
+    apply(3, new ReserveIds(ORDERS, 1_000_000));
+
+    apply(HOUR, new ApplyRetention(List.of(ORDERS)));
+
+    assertThat(store.reader().subject(ORDERS)).isNull();
+    assertThat(apply(HOUR, append(message(ORDERS, "a"), message(INVOICES, "a"))))
+        .isEqualTo(ids(1_000_001, 1));
+  }
+
   @Test
   void anOriginThatSpeaksInTheEntryThatWouldForgetItIsKeptTheSameOnEveryNode() {
     // In the past, a store kept its answers in memory but lost them on disk, so a restarted replica
@@ -482,8 +523,8 @@ final class ApplierTest {
     assertThat(store.reader().read(ORDERS, 1, 1_000).stream().map(StoredMessage::id))
         .containsExactly(5L);
     assertThat(store.reader().message(INVOICES, 1)).isNull();
-    assertThat(store.reader().archivedId(ORDERS)).isEqualTo(4);
-    assertThat(store.reader().archivedId(INVOICES)).isEqualTo(1);
+    assertThat(store.reader().evictedId(ORDERS)).isEqualTo(4);
+    assertThat(store.reader().evictedId(INVOICES)).isEqualTo(1);
     assertThat(store.reader().isReserved(ORDERS, 4)).isTrue();
     assertThat(store.reader().backlog(-1, 100, 10_000))
         .extracting(BacklogRange::logIndex, BacklogRange::fromId, BacklogRange::toId)
@@ -532,7 +573,7 @@ final class ApplierTest {
         .isEqualTo(MessageFrame.checksum(99, 122, ByteString.copyFromUtf8("a")));
     assertThat(store.reader().reservedRange(ORDERS, 50))
         .isEqualTo(new ReservedRange(ORDERS, 21, 121));
-    assertThat(store.reader().archivedId(ORDERS)).isEqualTo(120);
+    assertThat(store.reader().evictedId(ORDERS)).isEqualTo(120);
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
 
@@ -770,6 +811,7 @@ final class ApplierTest {
         List.of(),
         List.of(),
         Changes.Kept.NONE,
+        Changes.Tier.NONE,
         null,
         GroupChanges.NONE,
         null);

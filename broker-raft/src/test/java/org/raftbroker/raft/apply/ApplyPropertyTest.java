@@ -174,6 +174,7 @@ final class ApplyPropertyTest {
         right.backlog(),
         right.archived(),
         retention,
+        right.tier(),
         right.clusterMap(),
         right.groups(),
         null);

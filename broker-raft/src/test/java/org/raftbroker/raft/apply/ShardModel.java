@@ -406,7 +406,7 @@ final class ShardModel {
       assertThat(store.view().agingId(name)).isEqualTo(subject.agingId);
       assertThat(reader.removalsDue(9).stream().anyMatch(due -> due.subject().equals(name)))
           .isEqualTo(subject.removedId < subject.firstId - 1);
-      assertThat(reader.archivedId(name)).isEqualTo(subject.archivedId);
+      assertThat(reader.evictedId(name)).isEqualTo(subject.archivedId);
       assertThat(state == null ? 0 : state.archived().messages())
           .isEqualTo(subject.archivedMessages);
     }

@@ -8,7 +8,8 @@ import org.junit.jupiter.api.Test;
 
 class ClusterMapCodecTest {
   private static final ClusterMember MEMBER =
-      new ClusterMember("n1", "a:1", "a:2", "a:3", "disk", ClusterMember.State.ACTIVE, "1.0.0", 4);
+      new ClusterMember(
+          "n1", "a:1", "a:2", "a:3", "disk", ClusterMember.State.ACTIVE, "1.0.0", 4, true);
   private static final ClusterMap MAP =
       ClusterMap.of(3, 1, List.of(MEMBER)).withId("id").withLevels(new Levels(1, 2, 3, 4));
 

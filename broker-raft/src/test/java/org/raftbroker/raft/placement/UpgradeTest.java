@@ -82,6 +82,7 @@ class UpgradeTest {
   }
 
   private static ClusterMember member(String id, int level) {
-    return new ClusterMember(id, "", "", "", "", ClusterMember.State.ACTIVE, "v" + level, level);
+    return new ClusterMember(
+        id, "", "", "", "", ClusterMember.State.ACTIVE, "v" + level, level, false);
   }
 }

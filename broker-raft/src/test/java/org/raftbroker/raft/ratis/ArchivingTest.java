@@ -4,7 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
+import com.datastax.oss.driver.api.core.CqlSession;
+import com.datastax.oss.driver.api.core.cql.SimpleStatement;
+import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.DriverManager;
@@ -16,12 +21,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +51,9 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
+import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.message.StoredMessage;
@@ -54,12 +64,16 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
 import org.raftbroker.raft.archive.ArchiveConfig;
+import org.raftbroker.raft.archive.ArchiveContext;
 import org.raftbroker.raft.archive.ArchiveObserver;
 import org.raftbroker.raft.archive.Archiver;
+import org.raftbroker.raft.archive.Ownership;
+import org.raftbroker.raft.archive.Waiter;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.UpdateSubject;
@@ -75,11 +89,13 @@ import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.Password;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.cassandra.CassandraConfig;
+import org.raftbroker.storage.cassandra.KeyspaceOwner;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.storage.postgres.PostgresConfig;
 import org.raftbroker.testservers.NeedsCassandra;
@@ -99,7 +115,8 @@ final class ArchivingTest {
   private static final RaftConfig QUICK =
       new RaftConfig(Duration.ofMillis(400), 4 << 20, 96 << 20, 1 << 20, 100, 10, 64 << 20);
   private static final ArchiveConfig SMALL_STEPS =
-      new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), 40, 1 << 20);
+      new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ZERO, 40, 1 << 20);
+  private static final String ARCHIVE_ID = "archiving";
   private static final AtomicInteger NAMES = new AtomicInteger();
   private static final ArchiveObserver NOBODY =
       new ArchiveObserver() {
@@ -115,14 +132,20 @@ final class ArchivingTest {
 
   @TempDir Path directory;
   private final String name = "t" + NAMES.incrementAndGet();
-  // All tests share one keyspace, because Cassandra takes seconds to create one.
+  // All tests share one keyspace, because Cassandra takes seconds to create one. Each has its own
+  // subjects, and its own shard numbers for checkpoints.
+  private final int checkpointBase = 100 * Integer.parseInt(name.substring(1));
   private final Subject orders = new Subject("orders-" + name);
   private final Subject invoices = new Subject("invoices-" + name);
   private final List<Archiver> archivers = new ArrayList<>();
   private final AtomicReference<@Nullable CrashPoint> crashAt = new AtomicReference<>();
   private volatile long searchMillis;
+  private int level = FeatureLevel.ISOLATION;
   private final AtomicReference<@Nullable Durability> durability = new AtomicReference<>();
-  private Archive archive = openArchive();
+  private ArchiveConfig config = SMALL_STEPS;
+  private volatile long budgetBytes = Long.MAX_VALUE;
+  private volatile @Nullable String shortfall;
+  private CassandraArchive archive = openArchive();
   private Catalog catalog = openCatalog();
 
   @BeforeAll
@@ -142,7 +165,7 @@ final class ArchivingTest {
     }
   }
 
-  private Archive openArchive() {
+  private CassandraArchive openArchive() {
     if (cassandra == null) {
       throw new IllegalStateException("Cassandra was not started");
     }
@@ -157,6 +180,7 @@ final class ArchivingTest {
             usual.credentials(),
             null,
             Duration.ofSeconds(10)),
+        () -> new KeyspaceOwner(ARCHIVE_ID, KeyspaceOwner.Claim.OPTIONAL, 1),
         SystemScheduler.create("test", 1));
   }
 
@@ -179,9 +203,12 @@ final class ArchivingTest {
   @BeforeEach
   void awaitArchive() {
     await()
-        .atMost(ThreeReplicas.PATIENCE)
+        .atMost(Duration.ofMinutes(2)) // Cassandra takes long to create tables on a busy machine
         .ignoreExceptions()
-        .until(() -> archive.create().get() == null);
+        .until(
+            () ->
+                archive.create().thenCompose(done -> archive.claim(ARCHIVE_ID, false)).get()
+                    == null);
   }
 
   @AfterEach
@@ -190,8 +217,10 @@ final class ArchivingTest {
     catalog.close();
   }
 
-  @Test
-  void whatIsArchivedIsReadAtEveryNode() throws Exception {
+  @ParameterizedTest
+  @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.ISOLATION})
+  void whatIsArchivedIsReadAtEveryNode(int clusterLevel) throws Exception {
+    level = clusterLevel;
     try (ThreeReplicas cluster = start("first", false)) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 300);
@@ -200,6 +229,7 @@ final class ArchivingTest {
       publish(node, invoices, 1, 3);
 
       awaitAllArchived(cluster);
+      awaitEvicted(cluster, orders);
 
       for (ThreeReplicas.Node each : cluster.running()) {
         assertThat(each.shard(0).reader().read(orders, 1, 1 << 20)).isEmpty();
@@ -358,6 +388,7 @@ final class ArchivingTest {
               });
 
       assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
+      await().atMost(ThreeReplicas.PATIENCE).until(() -> catalog.subjects(0, "", 1).isEmpty());
       node.shard(0).submit(new ReplaceRetention(2, List.of())).join();
       assertThat(node.publish(orders, "anew").id(0)).isEqualTo(51);
       awaitAllArchived(cluster);
@@ -409,6 +440,7 @@ final class ArchivingTest {
    */
   @Test
   void whatTheArchiveHasNotSyncedIsKeptAndWrittenAgain() throws Exception {
+    level = FeatureLevel.FIRST; // later levels also read each message back before they evict it
     try (ThreeReplicas cluster = start("unsynced", false)) {
       durability.set(Durability.PENDING);
       publish(cluster.node("n1"), orders, 1, 100);
@@ -419,7 +451,7 @@ final class ArchivingTest {
         each.shard(0).readBarrier().join();
         assertThat(each.shard(0).reader().stored(orders, 1, 1 << 20)).hasSize(100);
       }
-      archive.remove(orders, 1, 100, Long.MAX_VALUE).join(); // the power failure
+      archive.remove(orders, 1, 100, false, Long.MAX_VALUE).join(); // the power failure
 
       durability.set(Durability.LOST);
       awaitAllArchived(cluster);
@@ -439,7 +471,7 @@ final class ArchivingTest {
     try (ThreeReplicas cluster = start("slow", false)) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 100);
-      awaitAllArchived(cluster);
+      awaitEvicted(cluster, orders);
       searchMillis = 1_500;
 
       node.shard(0)
@@ -458,11 +490,186 @@ final class ArchivingTest {
     }
   }
 
+  /** Rows that Cassandra had lost used to pass as expired, and groups dropped their jobs. */
+  @Test
+  void aLostRowIsAnErrorUntilAnOperatorSkipsIt() throws Exception {
+    try (ThreeReplicas cluster = start("first", false)) {
+      ThreeReplicas.Node node = cluster.node("n2");
+      publish(node, orders, 1, 3);
+      node.shard(0)
+          .publish(
+              List.of(new NewMessage(orders, ByteString.copyFromUtf8("m4"), 1, Map.of(), null)))
+          .join();
+      publish(node, orders, 5, 10);
+      awaitEvicted(cluster, orders);
+      await().atMost(ThreeReplicas.PATIENCE).until(() -> archive.message(orders, 4).get() == null);
+
+      deleteRows("id >= 5 AND id <= 7");
+
+      assertThat(reasonOfFetch(node, 4)).isEqualTo(Reason.MESSAGE_EXPIRED);
+      assertThat(reasonOfFetch(node, 6)).isEqualTo(Reason.MESSAGE_LOST);
+      assertThat(ids(node.shard(0).read(orders, 1, 1 << 20, 0).join())).containsExactly(1L, 2L, 3L);
+      assertThat(
+              reason(
+                  catchThrowableOfType(
+                      CompletionException.class,
+                      () -> node.shard(0).read(orders, 4, 1 << 20, 0).join())))
+          .isEqualTo(Reason.MESSAGE_LOST);
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> lost().contains(new LostRange(orders, 5, 7)));
+
+      assertThat(node.shard(0).skipLost(orders, 5, 7).join()).isEqualTo(3);
+
+      assertThat(reasonOfFetch(node, 6)).isEqualTo(Reason.MESSAGE_REMOVED);
+      assertThat(ids(node.shard(0).read(orders, 4, 1 << 20, 0).join()))
+          .containsExactly(8L, 9L, 10L);
+      await().atMost(ThreeReplicas.PATIENCE).until(() -> lost().isEmpty());
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void localCopiesRefillTheArchive() throws Exception {
+    keepLocalCopies();
+    try (ThreeReplicas cluster = start("first", false)) {
+      publish(cluster.node("n1"), orders, 1, 100);
+      awaitAllArchived(cluster);
+
+      deleteRows("id >= 1");
+
+      assertThat(cluster.node("n2").body(orders, 1)).isEqualTo("m1");
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> archive.read(orders, 1, 100, 1 << 20).get().messages().size() == 100);
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void evictionWaitsForGroupsAndReplicationAndVerifiesEachRow() throws Exception {
+    shortfall = "one copy";
+    try (ThreeReplicas cluster = start("first", false)) {
+      ThreeReplicas.Node node = cluster.node("n1");
+      var settings = LogGroupSettings.newBuilder().addSubjects(orders.name()).build();
+      var group = new Group("billing", settings, 1, 1, 1, 1, 0, Progress.NONE);
+      cluster.propose(0, new ReplaceGroup(group.name(), Group.NO_REVISION, group));
+      publish(node, orders, 1, 10);
+      publish(node, invoices, 1, 10);
+      awaitAllArchived(cluster);
+      deleteRows("id = 9");
+      assertThat(node.shard(0).reader().evictedId(invoices)).isZero();
+
+      shortfall = null;
+      awaitEvicted(cluster, invoices);
+      assertThat(node.shard(0).reader().stored(orders, 1, 1 << 20)).hasSize(10);
+
+      budgetBytes = 0;
+      assertAllThere(cluster, 10);
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void anUpgradeProtectsWhatWasArchivedBefore() throws Exception {
+    level = FeatureLevel.FIRST;
+    try (ThreeReplicas cluster = start("first", false)) {
+      ThreeReplicas.Node node = cluster.node("n1");
+      publish(node, orders, 1, 100);
+      awaitEvicted(cluster, orders);
+      stopArchivers();
+      node.shard(0).submit(new PurgeSubject(orders, 10)).join();
+      publish(node, orders, 101, 110);
+
+      cluster.propose(0, new RaiseLevel(FeatureLevel.ISOLATION));
+      startArchivers(cluster, false);
+      awaitEvicted(cluster, orders);
+      awaitRemoved(cluster);
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> node.shard(0).reader().evictedRange(orders, 50) != null);
+
+      assertThat(ids(archive.read(orders, 1, 110, 1 << 20).get())).hasSize(100).startsWith(11L);
+      deleteRows("id = 50");
+      assertThat(reasonOfFetch(node, 50)).isEqualTo(Reason.MESSAGE_LOST);
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void aShardThatRanWithoutAnArchiveFillsIt() throws Exception {
+    try (ThreeReplicas cluster =
+        new ThreeReplicas(directory, 1, QUICK, new SharedArchive(archive, Long.MAX_VALUE))) {
+      cluster.propose(0, new RaiseLevel(FeatureLevel.ISOLATION));
+      cluster.node("n1").shard(0).readBarrier().join();
+      publish(cluster.node("n1"), orders, 1, 210);
+
+      startArchivers(cluster, false);
+      publish(cluster.node("n1"), orders, 211, 300);
+
+      awaitEvicted(cluster, orders);
+      awaitAllArchived(cluster);
+      assertAllThere(cluster, 300);
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  private void keepLocalCopies() {
+    config =
+        new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ofHours(1), 40, 1 << 20);
+  }
+
+  private List<LostRange> lost() {
+    return archivers.stream()
+        .flatMap(archiver -> archiver.status().stream())
+        .flatMap(status -> status.lost().stream())
+        .toList();
+  }
+
+  private static List<Long> ids(MessageRange read) {
+    return read.messages().stream().map(StoredMessage::id).toList();
+  }
+
+  /** Deletes rows of the first bucket behind the broker's back. */
+  private void deleteRows(String condition) {
+    try (CqlSession session =
+        CqlSession.builder()
+            .addContactPoint(
+                new InetSocketAddress(
+                    InetAddress.getLoopbackAddress(), Objects.requireNonNull(cassandra).port()))
+            .withLocalDatacenter(CassandraConfig.DEFAULT.localDatacenter())
+            .build()) {
+      session.execute(
+          SimpleStatement.newInstance(
+                  "DELETE FROM archiving.messages WHERE subject = ? AND bucket = 0 AND "
+                      + condition,
+                  orders.name())
+              .setTimeout(ThreeReplicas.PATIENCE));
+    }
+  }
+
+  private static void awaitEvicted(ThreeReplicas cluster, Subject subject) {
+    for (ThreeReplicas.Node node : cluster.running()) {
+      node.shard(0).readBarrier().join();
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> node.shard(0).reader().stored(subject, 1, 1).isEmpty());
+    }
+  }
+
   private static void awaitRemoved(ThreeReplicas cluster) {
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
           .atMost(ThreeReplicas.PATIENCE)
-          .until(() -> node.shard(0).reader().removalsDue(1).isEmpty());
+          .until(
+              () ->
+                  node.shard(0).reader().removalsDue(1).isEmpty()
+                      && node.shard(0).reader().archiveRemovalsDue(1).isEmpty());
     }
   }
 
@@ -484,14 +691,20 @@ final class ArchivingTest {
       awaitAllArchived(cluster);
       List<Catalog.ArchivedSubject> before = catalog.subjects(0, "", 2_000);
 
-      sql("UPDATE shards SET archived_index = 0; TRUNCATE subjects, reserved_ids");
+      sql(
+          isIdle
+              ? "DROP SCHEMA " + name + " CASCADE"
+              : "UPDATE shards SET archived_index = 0; TRUNCATE reserved_ids; UPDATE subjects SET name = 'forgotten.' || name");
       if (!isIdle) {
         publish(node, invoices, 1, 1);
       }
 
       await()
           .atMost(ThreeReplicas.PATIENCE)
-          .until(() -> catalog.subjects(0, "", 2_000).containsAll(before));
+          .ignoreException(ArchiveException.class)
+          .until(() -> catalog.subjects(0, "", 3_000).containsAll(before));
+      assertThat(catalog.subjects(0, "", 3_000))
+          .noneMatch(row -> row.subject().name().startsWith("forgotten."));
       awaitAllArchived(cluster);
       assertThat(catalog.reserved(List.of(orders)))
           .isEqualTo(Map.of(orders, List.of(new ReservedRange(orders, 4, 8))));
@@ -630,12 +843,16 @@ final class ArchivingTest {
       Archiver archiver =
           new Archiver(
               node.ratis.shards(),
-              new CrashingArchive(),
-              new CrashingCatalog(),
-              SMALL_STEPS,
-              recover,
-              System::currentTimeMillis,
-              NOBODY,
+              new ArchiveContext(
+                  new CrashingArchive(),
+                  new CrashingCatalog(),
+                  new Claimed(),
+                  config,
+                  recover,
+                  () -> budgetBytes,
+                  System::currentTimeMillis,
+                  Waiter.SYSTEM,
+                  NOBODY),
               new BackgroundTasks(System::nanoTime));
       archiver.start();
       archivers.add(archiver);
@@ -655,12 +872,15 @@ final class ArchivingTest {
     archivers.clear();
   }
 
-  private static void awaitOpen(ThreeReplicas cluster) {
+  private void awaitOpen(ThreeReplicas cluster) {
     for (ThreeReplicas.Node node : cluster.running()) {
       await()
           .atMost(ThreeReplicas.PATIENCE)
           .ignoreExceptions()
           .until(() -> node.shard(0).reader().archive().open());
+    }
+    if (level > FeatureLevel.FIRST) {
+      cluster.propose(0, new RaiseLevel(level));
     }
   }
 
@@ -684,6 +904,7 @@ final class ArchivingTest {
    * catalog's counts are right.
    */
   private void assertAllThere(ThreeReplicas cluster, long count) {
+    awaitEvicted(cluster, orders);
     List<Long> ids = new ArrayList<>();
     for (long from = 1; from <= count; from = ids.get(ids.size() - 1) + 1) {
       archive.read(orders, from, count, 1 << 14).join().messages().forEach(m -> ids.add(m.id()));
@@ -741,19 +962,61 @@ final class ArchivingTest {
     }
   }
 
-  /** The real archive, with crashes before and after its calls, and slow searches. */
-  private final class CrashingArchive implements Archive {
+  /** A cluster whose keyspace has been claimed before the test. */
+  private static final class Claimed implements Ownership {
     @Override
-    public CompletableFuture<Void> create() {
-      return archive.create();
+    public String archiveId() {
+      return ARCHIVE_ID;
     }
 
     @Override
-    public CompletableFuture<Receipt> write(List<StoredMessage> messages, long nowMillis) {
+    public boolean isEnabledEverywhere() {
+      return true;
+    }
+
+    @Override
+    public boolean claim(boolean isNew) {
+      return true;
+    }
+  }
+
+  /** The real archive, with crashes before and after its calls, and slow searches. */
+  private final class CrashingArchive implements Archive {
+    @Override
+    public CompletableFuture<Receipt> write(
+        List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
       crash(CrashPoint.BEFORE_ARCHIVE);
       return archive
-          .write(messages, nowMillis)
+          .write(messages, startIds, nowMillis)
           .whenComplete((receipt, failure) -> crash(CrashPoint.AFTER_ARCHIVE));
+    }
+
+    @Override
+    public CompletableFuture<Receipt> rewrite(
+        List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
+      return archive.rewrite(messages, startIds, nowMillis);
+    }
+
+    @Override
+    public @Nullable String replicationShortfall() {
+      return shortfall;
+    }
+
+    @Override
+    public CompletableFuture<OptionalLong> checkpoint(int shard, Incarnation incarnation) {
+      return archive.checkpoint(checkpointBase + shard, incarnation);
+    }
+
+    @Override
+    public CompletableFuture<Void> setCheckpoint(
+        int shard, Incarnation incarnation, OptionalLong logIndex) {
+      return archive.setCheckpoint(checkpointBase + shard, incarnation, logIndex);
+    }
+
+    @Override
+    public CompletableFuture<MessageRange> readIntact(
+        Subject subject, long fromId, long toId, int maxBytes) {
+      return archive.readIntact(subject, fromId, toId, maxBytes);
     }
 
     @Override
@@ -775,18 +1038,19 @@ final class ArchivingTest {
     }
 
     @Override
-    public CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long toId, long timeMillis) {
+    public CompletableFuture<Long> firstIdAtOrAfter(
+        Subject subject, long fromId, long toId, long timeMillis) {
       return CompletableFuture.runAsync(
               () -> {}, CompletableFuture.delayedExecutor(searchMillis, TimeUnit.MILLISECONDS))
-          .thenCompose(waited -> archive.firstIdAtOrAfter(subject, toId, timeMillis));
+          .thenCompose(waited -> archive.firstIdAtOrAfter(subject, fromId, toId, timeMillis));
     }
 
     @Override
     public CompletableFuture<Long> remove(
-        Subject subject, long fromId, long toId, long publishedByMillis) {
+        Subject subject, long fromId, long toId, boolean isLast, long publishedByMillis) {
       crash(CrashPoint.BEFORE_REMOVAL);
       return archive
-          .remove(subject, fromId, toId, publishedByMillis)
+          .remove(subject, fromId, toId, isLast, publishedByMillis)
           .whenComplete((upToId, failure) -> crash(CrashPoint.AFTER_REMOVAL));
     }
 
@@ -798,8 +1062,27 @@ final class ArchivingTest {
   private final class CrashingCatalog implements Catalog {
     @Override
     public boolean resynchronize(
-        int shard, ArchiveState state, long nowMillis, Iterator<Page> pages) {
-      return catalog.resynchronize(shard, state, nowMillis, pages);
+        int shard,
+        ArchiveState state,
+        long nowMillis,
+        Iterator<Page> pages,
+        Predicate<Subject> isForgotten) {
+      return catalog.resynchronize(shard, state, nowMillis, pages, isForgotten);
+    }
+
+    @Override
+    public String archiveId() {
+      return catalog.archiveId();
+    }
+
+    @Override
+    public void claim(String archiveId) {
+      catalog.claim(archiveId);
+    }
+
+    @Override
+    public boolean isClaimedBy(String archiveId) {
+      return catalog.isClaimedBy(archiveId);
     }
 
     @Override

@@ -10,6 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.raft.health.DiskConfig;
 
 class DataDirectoryTest {
@@ -49,9 +50,24 @@ class DataDirectoryTest {
         .hasMessageContainingAll("began with shards \"3\"", "cluster split");
     assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, true, DiskConfig.DEFAULT))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("archive \"false\", the configuration says \"true\"");
+        .hasMessageContaining("cluster finalize");
     DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)
         .close(); // a refusal releases the directory
+  }
+
+  @Test
+  void theArchiveCanBeEnabledFromFeatureLevelThreeOn() throws Exception {
+    try (DataDirectory data = DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)) {
+      data.bootstrap().join();
+      data.bootstrap().belongsTo("id", FeatureLevel.ISOLATION);
+    }
+
+    for (boolean archive : List.of(true, false)) {
+      try (DataDirectory data =
+          DataDirectory.open(root, "c", "n1", 3, archive, DiskConfig.DEFAULT)) {
+        assertThat(data.clusterId()).isEqualTo("id");
+      }
+    }
   }
 
   /** A node deletes these entries, and used to do so in a directory that it had never used. */

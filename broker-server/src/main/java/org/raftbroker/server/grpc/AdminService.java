@@ -46,6 +46,7 @@ public record AdminService(
     ClusterAdmin cluster,
     AccessAdmin access,
     BackupAdmin backups,
+    StorageAdmin storage,
     Groups groups,
     RetentionPolicies retention,
     Quotas quotas,
@@ -77,7 +78,8 @@ public record AdminService(
             new RetentionAdmin(retention, limits.idempotencyWindow())
                 .bindTo(
                     new SubjectAdmin(shards, quotas)
-                        .bindTo(access.bindTo(cluster.bindTo(backups.bindTo(nodes))))))
+                        .bindTo(
+                            access.bindTo(cluster.bindTo(backups.bindTo(storage.bindTo(nodes)))))))
         .build();
   }
 

@@ -164,6 +164,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           BACKUP_REFUSED,
           MOVE_REFUSED,
           SPLIT_REFUSED,
+          ARCHIVE_DISABLED,
           UNEXPECTED_LAST_ID,
           LEASE_LOST,
           SETTLED_OUT_OF_ORDER,
@@ -171,6 +172,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
           LEVEL_UNSUPPORTED ->
           Code.FAILED_PRECONDITION;
       case WORKER_REPLACED -> Code.ABORTED;
+      case MESSAGE_LOST -> Code.DATA_LOSS;
     };
   }
 

@@ -18,6 +18,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -32,6 +33,7 @@ import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.raft.CommitObserver;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.raft.archive.ArchiveObserver;
+import org.raftbroker.raft.archive.ArchiveStatus;
 import org.raftbroker.server.grpc.RequestObserver;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
@@ -100,7 +102,7 @@ public final class BrokerMetrics
           "Encoded size of one log entry of this node",
           BATCH_BYTES_BUCKETS);
   private final Counter archived =
-      counter("broker.messages.archived", "Messages that this node has moved to the archive");
+      counter("broker.messages.archived", "Messages that this node has copied to the archive");
   private final Counter archivedBytes =
       counter("broker.archived.bytes", "Encoded bytes of those messages");
   private final Counter archiveFailures =
@@ -220,6 +222,23 @@ public final class BrokerMetrics
         "broker.foreign.nodes",
         "Nodes with another cluster ID that recently contacted this node",
         count::getAsInt);
+  }
+
+  /** Adds the state of the archive. Call once. */
+  public void watchArchive(
+      Supplier<List<ArchiveStatus>> shards, BooleanSupplier isUnderReplicated) {
+    gauge(
+        "broker.archive.lost.messages",
+        "Evicted messages that Cassandra does not return, as far as this node has found them",
+        () -> shards.get().stream().mapToLong(ArchiveStatus::lostMessages).sum());
+    gauge(
+        "broker.archive.resynchronizing.shards",
+        "Shards that this node is comparing with Cassandra",
+        () -> shards.get().stream().filter(shard -> shard.resync() != null).count());
+    gauge(
+        "broker.archive.under.replicated",
+        "1 if the keyspace keeps too few copies for local ones to be evicted",
+        () -> isUnderReplicated.getAsBoolean() ? 1 : 0);
   }
 
   /** Adds the latest time that a backup can restore. Call once. */

@@ -2,6 +2,7 @@ package org.raftbroker.server.peer;
 
 import io.grpc.Metadata;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.tls.NodeCredentials;
 
@@ -10,12 +11,19 @@ import org.raftbroker.tls.NodeCredentials;
  * between nodes carries them, each in its own header, so that later versions can add others.
  *
  * @param shards with another number, a node would search subjects in the wrong shards
+ * @param archiveMayDiffer whether the cluster is past the opening of its shards, so that the
+ *     archive can be enabled one node at a time
  */
-public record PeerCredentials(NodeCredentials node, int shards, boolean archive) {
+public record PeerCredentials(
+    NodeCredentials node, int shards, boolean archive, BooleanSupplier archiveMayDiffer) {
   public static final Metadata.Key<String> NAME = key("raftbroker-node");
   private static final Metadata.Key<String> CLUSTER_ID = key("raftbroker-cluster-id");
   private static final Metadata.Key<String> SHARDS = key("raftbroker-shards");
   private static final Metadata.Key<String> ARCHIVE = key("raftbroker-archive");
+
+  public PeerCredentials(NodeCredentials node, int shards, boolean archive) {
+    this(node, shards, archive, () -> false);
+  }
 
   private static Metadata.Key<String> key(String name) {
     return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
@@ -43,7 +51,7 @@ public record PeerCredentials(NodeCredentials node, int shards, boolean archive)
     if (!Integer.toString(shards).equals(headers.get(SHARDS))) {
       return differs("cluster.shards", shards, headers.get(SHARDS));
     }
-    return Boolean.toString(archive).equals(headers.get(ARCHIVE))
+    return Boolean.toString(archive).equals(headers.get(ARCHIVE)) || archiveMayDiffer.getAsBoolean()
         ? null
         : differs("archive.enabled", archive, headers.get(ARCHIVE));
   }

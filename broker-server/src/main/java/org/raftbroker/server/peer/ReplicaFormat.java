@@ -15,6 +15,7 @@ import org.raftbroker.proto.peer.BoundsResult;
 import org.raftbroker.proto.peer.PeerRefusal;
 import org.raftbroker.proto.peer.PeerSettings;
 import org.raftbroker.proto.peer.PeerSubject;
+import org.raftbroker.proto.peer.PeerTier;
 import org.raftbroker.proto.peer.RaftStateResult;
 import org.raftbroker.proto.peer.RangeResult;
 import org.raftbroker.proto.peer.ReplicaResult;
@@ -102,7 +103,19 @@ final class ReplicaFormat {
 
   private static PeerSubject subject(KnownSubject described) {
     SubjectState state = described.state();
-    return PeerSubject.newBuilder()
+    PeerSubject.Builder proto = PeerSubject.newBuilder();
+    SubjectState.Tier tier = state.tier();
+    if (tier != null) {
+      proto
+          .getTierBuilder()
+          .setEvictedId(tier.evictedId())
+          .setRemovedId(tier.removedId())
+          .setUncheckedFromId(tier.uncheckedFromId())
+          .setUncheckedToId(tier.uncheckedToId())
+          .setExpiresByMillis(tier.expiresByMillis())
+          .setBacklogBytes(tier.backlogBytes());
+    }
+    return proto
         .setSubject(described.subject().name())
         .setNumber(state.number())
         .setCreatedAtMillis(state.createdAtMillis())
@@ -123,6 +136,16 @@ final class ReplicaFormat {
         .setPublishedBytes(state.kept().publishedBytes())
         .setSettings(toProto(described.settings()))
         .build();
+  }
+
+  private static SubjectState.Tier tier(PeerTier proto) {
+    return new SubjectState.Tier(
+        proto.getEvictedId(),
+        proto.getRemovedId(),
+        proto.getUncheckedFromId(),
+        proto.getUncheckedToId(),
+        proto.getExpiresByMillis(),
+        proto.getBacklogBytes());
   }
 
   private static KnownSubject subject(PeerSubject proto) {
@@ -147,7 +170,8 @@ final class ReplicaFormat {
                 proto.getFirstId(),
                 proto.getKeptMessages(),
                 proto.getRemovedId(),
-                proto.getPublishedBytes())),
+                proto.getPublishedBytes()),
+            proto.hasTier() ? tier(proto.getTier()) : null),
         settings(proto.getSettings()));
   }
 
@@ -194,7 +218,8 @@ final class ReplicaFormat {
         proto.getArchivedIndex(),
         proto.getBacklogMessages(),
         proto.getBacklogIds(),
-        proto.getBacklogBytes());
+        proto.getBacklogBytes(),
+        false);
   }
 
   static ReplicaResult raftState(RaftState raftState) {

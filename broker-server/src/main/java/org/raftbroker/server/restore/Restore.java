@@ -76,7 +76,8 @@ public final class Restore {
     return fresh
         .withAccessPolicy(earlier.accessPolicy())
         .withLevels(earlier.levels().restored())
-        .withBackupMillis(earlier.backupMillis());
+        .withBackupMillis(earlier.backupMillis())
+        .withArchiveId(earlier.archiveId());
   }
 
   /** Returns the map that a cluster begins with, after {@link #stage} unless the point is empty. */

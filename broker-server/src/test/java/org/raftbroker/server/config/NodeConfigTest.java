@@ -120,7 +120,9 @@ class NodeConfigTest {
     assertThat(config.groupCommit().maxPendingBytes()).isEqualTo(64 << 20);
     assertThat(config.store()).isEqualTo(new StoreConfig(1 << 30, 64 << 20));
     assertThat(config.archive())
-        .isEqualTo(new ArchiveConfig(true, 1 << 30, Duration.ofMillis(250), 20_000, 8 << 20));
+        .isEqualTo(
+            new ArchiveConfig(
+                true, 1 << 30, Duration.ofMillis(250), Duration.ofHours(4), 20_000, 8 << 20));
     assertThat(config.cassandra().keyspace()).isEqualTo("archive");
     assertThat(config.postgres().schema()).isEqualTo("catalog");
     assertThat(config.toString()).doesNotContain("hidden");

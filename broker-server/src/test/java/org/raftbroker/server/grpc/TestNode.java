@@ -183,6 +183,7 @@ public final class TestNode implements AutoCloseable {
                 new ClusterAdmin(map, editor),
                 new AccessAdmin(policy, peers),
                 new BackupAdmin(new NoReplicas(), editor, clock),
+                new StorageAdmin(shards, null),
                 groups,
                 new RetentionPolicies(id, shards, leaders::ask, scheduler),
                 quotas,

@@ -186,7 +186,7 @@ class BrokerMetricsTest {
                         4096,
                         3,
                         null,
-                        new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000),
+                        new ArchiveState(new Incarnation(1, 7), true, 90, 12, 13, 3_000, false),
                         false)),
                 new ScriptedShard(
                     new ReplicaStatus(

@@ -68,6 +68,7 @@ class MetricsPageTest {
       metrics.watch(Path.of("."), 1 << 20);
       metrics.watchForeignNodes(() -> 0);
       metrics.watchClock(() -> 0);
+      metrics.watchArchive(List::of, () -> false);
       metrics.watchBackup(() -> 0);
       metrics.watchUpgrade(() -> 1, () -> 0);
       metrics.watchCertificate(() -> Instant.MAX);

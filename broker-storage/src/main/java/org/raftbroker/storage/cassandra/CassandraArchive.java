@@ -1,14 +1,23 @@
 package org.raftbroker.storage.cassandra;
 
+import com.datastax.oss.driver.api.core.cql.Row;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.time.Scheduler;
 
 /**
@@ -22,6 +31,8 @@ import org.raftbroker.time.Scheduler;
  *   <li>{@code large_frames}: frames of more than 64 KiB, in parts of at most 1 MiB; a partition is
  *       one message. The row in {@code messages} says how many parts there are
  *   <li>{@code buckets} and {@code epochs}: which partitions of {@code messages} have rows
+ *   <li>{@code owner}: the archive ID of the cluster
+ *   <li>{@code checkpoints}: up to which log index each shard was written
  * </ul>
  *
  * <p>Rows of messages that expire have a TTL; {@link Lifetime} says which. The time in a message's
@@ -29,20 +40,26 @@ import org.raftbroker.time.Scheduler;
  * may still be returned for a moment.
  */
 public final class CassandraArchive implements Archive {
+  private final CassandraConfig config;
+  private final Supplier<KeyspaceOwner> owner;
+  private final Requests requests;
   private final CommitLog commitLog;
   private final Connection connection;
   private final Writes writes;
   private final Reads reads;
   private final Removals removals;
 
-  private CassandraArchive(CassandraConfig config, Scheduler scheduler) {
+  private CassandraArchive(
+      CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler) {
+    this.config = config;
+    this.owner = owner;
     DriverFailure failures = new DriverFailure(config);
     Outage outage = new Outage(config.where(), System::nanoTime);
     IndexRows index = new IndexRows();
     this.commitLog = new CommitLog(index);
-    this.connection = new Connection(config, commitLog, failures, outage, scheduler);
-    Requests requests = new Requests(config, connection, failures, outage);
-    this.writes = new Writes(requests, index);
+    this.connection = new Connection(config, commitLog, failures, outage, owner, scheduler);
+    this.requests = new Requests(config, connection, failures, outage);
+    this.writes = new Writes(requests, index, 0);
     this.reads = new Reads(config, requests, new FrameSizes());
     this.removals = new Removals(requests, reads);
   }
@@ -50,9 +67,12 @@ public final class CassandraArchive implements Archive {
   /**
    * Begins to connect, and returns at once. Until there is a connection, all futures fail with the
    * reason; connecting is retried until {@link #close()}.
+   *
+   * @param owner called before each check of the keyspace, on any thread; must not block
    */
-  public static CassandraArchive connect(CassandraConfig config, Scheduler scheduler) {
-    CassandraArchive archive = new CassandraArchive(config, scheduler);
+  public static CassandraArchive connect(
+      CassandraConfig config, Supplier<KeyspaceOwner> owner, Scheduler scheduler) {
+    CassandraArchive archive = new CassandraArchive(config, owner, scheduler);
     archive.connection.start();
     return archive;
   }
@@ -65,18 +85,134 @@ public final class CassandraArchive implements Archive {
     connection.raiseLevel(level);
   }
 
-  @Override
+  /** Creates the keyspace and the tables of a new cluster. No other method creates a keyspace. */
   public CompletableFuture<Void> create() {
-    return connection.create();
+    return change(schema -> schema.createIfAbsent(owner.get().localCopies()));
+  }
+
+  /**
+   * Records the keyspace's owner unless it has one, and migrates it to feature level 3.
+   *
+   * @param isNew whether the cluster has archived nothing yet
+   */
+  public CompletableFuture<Void> claim(String archiveId, boolean isNew) {
+    return change(schema -> schema.claim(archiveId, isNew));
+  }
+
+  /** Fails unless the keyspace names this owner. */
+  public CompletableFuture<Void> requireOwner(String archiveId) {
+    return change(schema -> schema.requireOwner(archiveId, false));
+  }
+
+  /** Checks the keyspace now instead of within seconds, after the expected owner has changed. */
+  public CompletableFuture<Void> refresh() {
+    return connection.refresh();
+  }
+
+  private CompletableFuture<Void> change(Consumer<Schema> step) {
+    return connection
+        .administer(
+            schema -> {
+              step.accept(schema);
+              return true;
+            })
+        .thenCompose(done -> refresh());
+  }
+
+  /** Checks ownership, replication and privileges. Blocks. */
+  public List<StorageCheck> check() {
+    KeyspaceOwner expected = owner.get();
+    return List.of(
+        check(
+            "ownership",
+            schema -> {
+              int version = schema.requireTables();
+              schema.requireOwner(
+                  expected.archiveId(), expected.claim() != KeyspaceOwner.Claim.RECORDED);
+              return "keyspace " + config.keyspace() + ", version " + version;
+            }),
+        check(
+            "replication",
+            schema -> {
+              String shortfall = schema.replicationShortfall(expected.localCopies());
+              if (shortfall != null) {
+                throw new ArchiveException(shortfall);
+              }
+              return "replication factor " + schema.copies() + " in " + config.localDatacenter();
+            }),
+        check(
+            "privileges",
+            schema -> {
+              var unused = schema.requireTables();
+              schema.requireOwner(
+                  expected.archiveId(), expected.claim() != KeyspaceOwner.Claim.RECORDED);
+              schema.requirePrivileges();
+              return "may read and write";
+            }));
+  }
+
+  private StorageCheck check(String name, Function<Schema, String> check) {
+    return StorageCheck.run(
+        "cassandra " + name, () -> ArchiveException.join(connection.administer(check)));
+  }
+
+  /** Returns the CQL that creates the keyspace and grants the broker's user what it needs. */
+  public String schema() {
+    return new SchemaStatements(config).script(owner.get());
   }
 
   @Override
-  public CompletableFuture<Receipt> write(List<StoredMessage> messages, long nowMillis) {
+  public @Nullable String replicationShortfall() {
+    return connection.replicationShortfall();
+  }
+
+  @Override
+  public CompletableFuture<Receipt> write(
+      List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
+    return withReceipt(() -> writes.write(messages, startIds, nowMillis));
+  }
+
+  @Override
+  public CompletableFuture<Receipt> rewrite(
+      List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
+    Writes repairs = new Writes(requests, new IndexRows(), nowMillis * 1000);
+    return withReceipt(() -> repairs.write(messages, startIds, nowMillis));
+  }
+
+  private CompletableFuture<Receipt> withReceipt(Supplier<CompletableFuture<Void>> write) {
     // A node that failed during the write may have lost a part of it, too.
     Receipt begun = commitLog.receipt();
-    return writes
-        .write(messages, nowMillis)
+    return write
+        .get()
         .thenApply(written -> new Receipt(commitLog.receipt().nanos(), begun.outages()));
+  }
+
+  @Override
+  public CompletableFuture<OptionalLong> checkpoint(int shard, Incarnation incarnation) {
+    return requests
+        .send("a read of a checkpoint", Cql.SELECT_CHECKPOINT, shard, incarnation.number())
+        .thenApply(
+            rows -> {
+              Row row = rows.one();
+              return row == null || row.isNull(0)
+                  ? OptionalLong.empty()
+                  : OptionalLong.of(row.getLong(0));
+            });
+  }
+
+  @Override
+  public CompletableFuture<Void> setCheckpoint(
+      int shard, Incarnation incarnation, OptionalLong logIndex) {
+    return (logIndex.isPresent()
+            ? requests.send(
+                "a write of a checkpoint",
+                Cql.UPDATE_CHECKPOINT,
+                logIndex.getAsLong(),
+                shard,
+                incarnation.number())
+            : requests.send(
+                "a write of a checkpoint", Cql.DELETE_CHECKPOINT, shard, incarnation.number()))
+        .thenAccept(rows -> {});
   }
 
   @Override
@@ -96,14 +232,21 @@ public final class CassandraArchive implements Archive {
   }
 
   @Override
-  public CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long toId, long timeMillis) {
-    return reads.firstIdAtOrAfter(subject, toId, timeMillis);
+  public CompletableFuture<MessageRange> readIntact(
+      Subject subject, long fromId, long toId, int maxBytes) {
+    return reads.readIntact(subject, fromId, toId, maxBytes);
+  }
+
+  @Override
+  public CompletableFuture<Long> firstIdAtOrAfter(
+      Subject subject, long fromId, long toId, long timeMillis) {
+    return reads.firstIdAtOrAfter(subject, fromId, toId, timeMillis);
   }
 
   @Override
   public CompletableFuture<Long> remove(
-      Subject subject, long fromId, long toId, long publishedByMillis) {
-    return removals.remove(subject, fromId, toId, publishedByMillis);
+      Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis) {
+    return removals.remove(subject, fromId, toId, isLast, writtenByMillis);
   }
 
   /** Takes a few seconds at most. Requests in progress may still complete; later ones fail. */

@@ -20,9 +20,9 @@ import org.raftbroker.storage.Password;
  * @param keyspace where the tables are: lower-case letters, digits and {@code _}; default
  *     raftbroker. A new cluster creates it; if the broker lacks the permission, an operator can
  *     create it
- * @param replicationFactor copies of each row in the local datacenter, if this broker creates the
- *     keyspace; 1 to 9. 0, the default, means 3, or the number of the datacenter's nodes if that is
- *     lower, because {@code LOCAL_QUORUM} cannot be reached with more copies than nodes
+ * @param replicationFactor required copies of each row in the local datacenter; 1 to 9. 0, the
+ *     default, means as many as the brokers keep, but at most 3. A new keyspace gets this factor,
+ *     and nothing is evicted while the keyspace has a lower one
  * @param consistency default {@code LOCAL_QUORUM}
  * @param credentials keys {@code username}, {@code password} or {@code passwordFile}, {@code
  *     certFile} and {@code keyFile}; default none
@@ -74,6 +74,7 @@ public record CassandraConfig(
     if ((certFile != null || keyFile != null)
         && (certFile == null || keyFile == null || config.caFile == null)) {
       yaml.problem("certFile", "a client certificate needs all of certFile, keyFile and caFile");
+      return DEFAULT;
     }
     return config;
   }
@@ -137,6 +138,11 @@ public record CassandraConfig(
       return Credentials.NONE;
     }
     return new Credentials(username, password, certFile, keyFile);
+  }
+
+  /** Returns how many copies must replace the given number of local ones. */
+  int requiredCopies(int localCopies) {
+    return replicationFactor != 0 ? replicationFactor : Math.min(3, localCopies);
   }
 
   /** Returns the contact points as the configuration has them. */

@@ -5,12 +5,12 @@ import com.datastax.oss.driver.api.core.cql.BoundStatement;
 import com.datastax.oss.driver.api.core.cql.PreparedStatement;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.time.Scheduler;
@@ -34,18 +34,28 @@ final class Connection implements AutoCloseable {
   private final DriverFailure failures;
   private final Outage outage;
   private final Scheduler connecting;
+  private final Supplier<KeyspaceOwner> owner;
 
   // The session exists first; requests may use it once the tables exist too.
   private volatile @Nullable CqlSession session;
   private volatile @Nullable Connected connected;
   private volatile ArchiveException whyNot;
+  private volatile @Nullable String replicationShortfall;
 
   // Guarded by this.
   private boolean closed;
 
-  record Connected(CqlSession session, Map<Cql, PreparedStatement> prepared) {
+  /**
+   * @param version the feature level of the tables
+   */
+  record Connected(CqlSession session, int version, Map<Cql, PreparedStatement> prepared) {
     BoundStatement bind(Cql statement, Object... values) {
-      return Objects.requireNonNull(prepared.get(statement)).bind(values);
+      PreparedStatement found = prepared.get(statement);
+      if (found == null) {
+        throw new ArchiveException(
+            "the keyspace has not been migrated to the cluster's feature level yet; try again");
+      }
+      return found.bind(values);
     }
   }
 
@@ -54,7 +64,9 @@ final class Connection implements AutoCloseable {
       CommitLog commitLog,
       DriverFailure failures,
       Outage outage,
+      Supplier<KeyspaceOwner> owner,
       Scheduler scheduler) {
+    this.owner = owner;
     this.connecting = scheduler.fork("cassandra-connect", 1);
     this.config = config;
     this.commitLog = commitLog;
@@ -67,14 +79,24 @@ final class Connection implements AutoCloseable {
     connecting.repeat("cassandra-connection", Duration.ZERO, CHECK_PERIOD, this::check);
   }
 
-  /** Creates the keyspace and its tables unless they exist, and connects to them. */
-  CompletableFuture<Void> create() {
-    return CompletableFuture.runAsync(
-        () -> {
-          withSchema(Schema::createIfAbsent);
-          check();
-        },
-        connecting);
+  /** Runs a step on the connecting thread, which needs no usable keyspace. */
+  <T> CompletableFuture<T> administer(Function<Schema, T> step) {
+    return CompletableFuture.supplyAsync(() -> withSchema(step), connecting);
+  }
+
+  /** Checks the keyspace now, and completes once it can be used. */
+  CompletableFuture<Void> refresh() {
+    return CompletableFuture.runAsync(this::check, connecting);
+  }
+
+  /** Returns the feature level of the tables; 0 without a connection. */
+  int version() {
+    Connected now = connected;
+    return now == null ? 0 : now.version;
+  }
+
+  @Nullable String replicationShortfall() {
+    return replicationShortfall;
   }
 
   /** Returns the session, or throws an {@link ArchiveException} that says why there is none. */
@@ -98,18 +120,31 @@ final class Connection implements AutoCloseable {
   }
 
   private void check() {
-    withSchema(
-        schema -> {
-          schema.requireTables();
-          if (connected == null) {
-            publish(
-                new Connected(schema.session(), Cql.prepare(schema.session(), config.keyspace())));
-          }
-        });
+    KeyspaceOwner expected = owner.get();
+    if (expected.claim() != KeyspaceOwner.Claim.PENDING) {
+      publish(withSchema(schema -> verify(schema, expected)));
+    }
+  }
+
+  private Connected verify(Schema schema, KeyspaceOwner expected) {
+    int version;
+    try {
+      version = schema.requireTables();
+      schema.requireOwner(expected.archiveId(), expected.claim() == KeyspaceOwner.Claim.OPTIONAL);
+    } catch (ArchiveException foreign) {
+      connected = null; // the contact points may lead to another Cassandra by now
+      throw foreign;
+    }
+    replicationShortfall = schema.replicationShortfall(expected.localCopies());
+    Connected before = connected;
+    return before != null && before.version == version
+        ? before
+        : new Connected(
+            schema.session(), version, Cql.prepare(schema.session(), config.keyspace(), version));
   }
 
   /** Runs on the connecting thread. Throws an {@link ArchiveException}. */
-  private void withSchema(Consumer<Schema> step) {
+  private <T> T withSchema(Function<Schema, T> step) {
     try {
       CqlSession current = session;
       if (current == null
@@ -118,7 +153,7 @@ final class Connection implements AutoCloseable {
         current = new SessionFactory(config, commitLog).open();
         replaceSession(current);
       }
-      step.accept(new Schema(config, current));
+      return step.apply(new Schema(config, current));
     } catch (RuntimeException e) {
       throw remember(failures.of("a connection", e));
     }
@@ -135,7 +170,7 @@ final class Connection implements AutoCloseable {
   }
 
   private synchronized void publish(Connected found) {
-    if (!closed) {
+    if (!closed && !found.equals(connected)) {
       connected = found;
       whyNot = new ArchiveException(config.where() + " is being reconnected; try again");
       outage.over();

@@ -4,6 +4,7 @@ import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.PreparedStatement;
 import java.util.EnumMap;
 import java.util.Map;
+import org.raftbroker.message.FeatureLevel;
 
 /**
  * All CQL of the archive's reads, writes and removals. Values are bound, never part of the text.
@@ -32,10 +33,6 @@ enum Cql {
       "SELECT id, frame, parts FROM %s.messages"
           + " WHERE subject = ? AND bucket = ? AND id >= ? AND id <= ? LIMIT ?"),
   SELECT_PART("SELECT bytes FROM %s.large_frames WHERE subject = ? AND id = ? AND part = ?"),
-  /** Returns two times in microseconds, one of which is null. */
-  SELECT_TIME(
-      "SELECT id, WRITETIME(frame), WRITETIME(parts) FROM %s.messages"
-          + " WHERE subject = ? AND bucket = ? AND id >= ? AND id <= ? LIMIT 1"),
   SELECT_BUCKETS(
       "SELECT bucket FROM %s.buckets"
           + " WHERE subject = ? AND epoch = ? AND bucket >= ? AND bucket <= ? LIMIT ?"),
@@ -48,7 +45,14 @@ enum Cql {
       "DELETE FROM %s.messages USING TIMESTAMP ? WHERE subject = ? AND bucket = ? AND id <= ?"),
   DELETE_BUCKET("DELETE FROM %s.messages USING TIMESTAMP ? WHERE subject = ? AND bucket = ?"),
   DELETE_INDEX(
-      "DELETE FROM %s.buckets USING TIMESTAMP ? WHERE subject = ? AND epoch = ? AND bucket = ?");
+      "DELETE FROM %s.buckets USING TIMESTAMP ? WHERE subject = ? AND epoch = ? AND bucket = ?"),
+  DELETE_EPOCHS("DELETE FROM %s.epochs USING TIMESTAMP ? WHERE subject = ? AND epoch <= ?"),
+
+  SELECT_CHECKPOINT(
+      "SELECT archived_index FROM %s.checkpoints WHERE shard = ? AND incarnation = ?"),
+  UPDATE_CHECKPOINT(
+      "UPDATE %s.checkpoints SET archived_index = ? WHERE shard = ? AND incarnation = ?"),
+  DELETE_CHECKPOINT("DELETE FROM %s.checkpoints WHERE shard = ? AND incarnation = ?");
 
   private final String text;
 
@@ -56,11 +60,13 @@ enum Cql {
     this.text = text;
   }
 
-  /** Prepares all statements; blocks. */
-  static Map<Cql, PreparedStatement> prepare(CqlSession session, String keyspace) {
+  /** Prepares the statements for tables of a feature level; blocks. */
+  static Map<Cql, PreparedStatement> prepare(CqlSession session, String keyspace, int level) {
     Map<Cql, PreparedStatement> prepared = new EnumMap<>(Cql.class);
     for (Cql cql : values()) {
-      prepared.put(cql, session.prepare(cql.text.formatted(keyspace)));
+      if (level >= FeatureLevel.ISOLATION || !cql.text.contains(".checkpoints ")) {
+        prepared.put(cql, session.prepare(cql.text.formatted(keyspace)));
+      }
     }
     return prepared;
   }

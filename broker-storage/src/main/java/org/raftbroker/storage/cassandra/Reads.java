@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
@@ -31,70 +32,28 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
   }
 
   CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes) {
-    return new Run(subject, fromId, toId, maxBytes).next();
+    return new Run(subject, fromId, toId, maxBytes, false).next();
   }
 
-  CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long toId, long timeMillis) {
-    return search(subject, timeMillis * 1000, 1, toId + 1, toId + 1);
+  CompletableFuture<MessageRange> readIntact(
+      Subject subject, long fromId, long toId, int maxBytes) {
+    return new Run(subject, fromId, toId, maxBytes, true).next();
   }
 
-  /**
-   * Finds the first message that is not older than {@code micros}, with a binary search: the time
-   * never decreases with the id.
-   *
-   * @param low all messages below it are older
-   * @param high no message has an id from this one on and below {@code best}
-   * @param best the lowest id that was found not to be older; initially the id after the last
-   */
-  private CompletableFuture<Long> search(
-      Subject subject, long micros, long low, long high, long best) {
-    if (low >= high) {
-      return CompletableFuture.completedFuture(best);
-    }
-    long middle = low + (high - low) / 2;
-    return firstAtOrAfter(subject, middle, high - 1)
-        .thenCompose(
-            found -> {
-              if (found == null) {
-                return search(subject, micros, low, middle, best);
-              }
-              return found.publishedMicros < micros
-                  ? search(subject, micros, found.id + 1, high, best)
-                  : search(subject, micros, low, middle, found.id);
-            });
-  }
-
-  private record Published(long id, long publishedMicros) {}
-
-  /** Returns the first message from {@code fromId} to {@code toId}; null if there is none. */
-  private CompletableFuture<@Nullable Published> firstAtOrAfter(
-      Subject subject, long fromId, long toId) {
+  /** Searches by bisection, because the publish time never decreases with the ID. */
+  CompletableFuture<Long> firstIdAtOrAfter(
+      Subject subject, long fromId, long toId, long timeMillis) {
     if (fromId > toId) {
-      return CompletableFuture.completedFuture(null);
+      return CompletableFuture.completedFuture(fromId);
     }
-    long bucket = Buckets.bucket(fromId);
-    return requests
-        .send(
-            readOf(subject),
-            Cql.SELECT_TIME,
-            subject.name(),
-            bucket,
-            fromId,
-            Math.min(toId, Buckets.lastId(bucket)))
+    long middle = fromId + (toId - fromId) / 2;
+    return readIntact(subject, middle, toId, 1)
         .thenCompose(
-            rows -> {
-              Row row = rows.one();
-              if (row != null) {
-                // A row's timestamp is the time at which it was published; see Writes.
-                long micros = row.isNull(1) ? row.getLong(2) : row.getLong(1);
-                return CompletableFuture.completedFuture(new Published(row.getLong(0), micros));
-              }
-              return nextBuckets(subject, bucket + 1, Buckets.bucket(toId), 1)
-                  .thenCompose(
-                      next ->
-                          next.isEmpty()
-                              ? CompletableFuture.completedFuture(null)
-                              : firstAtOrAfter(subject, Buckets.firstId(next.get(0)), toId));
+            read -> {
+              StoredMessage found = read.messages().isEmpty() ? null : read.messages().get(0);
+              return found != null && MessageFrame.publishedAtMillis(found.frame()) < timeMillis
+                  ? firstIdAtOrAfter(subject, found.id() + 1, toId, timeMillis)
+                  : firstIdAtOrAfter(subject, fromId, middle - 1, timeMillis);
             });
   }
 
@@ -176,13 +135,22 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     Row row = rows.one();
     ByteBuffer bytes = row == null ? null : row.getByteBuffer(0);
     if (bytes == null) {
-      throw new ArchiveException(
+      throw new IncompleteMessageException(
           String.format(
               "%s has message %s of \"%s\" without part %s, which was written before it; run"
                   + " nodetool repair %s",
               config.where(), id, subject, part, config.keyspace()));
     }
     return bytes;
+  }
+
+  /** A large message lacks one of its parts. */
+  private static final class IncompleteMessageException extends ArchiveException {
+    private static final long serialVersionUID = 1L;
+
+    IncompleteMessageException(String message) {
+      super(message);
+    }
   }
 
   private static String readOf(Subject subject) {
@@ -198,12 +166,14 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     private final Subject subject;
     private final long toId;
     private final int maxBytes;
+    private final boolean omitsIncomplete;
     private final List<StoredMessage> found = new ArrayList<>();
     private List<Long> knownBuckets = List.of();
     private long nextId;
     private long bytes;
 
-    Run(Subject subject, long fromId, long toId, int maxBytes) {
+    Run(Subject subject, long fromId, long toId, int maxBytes, boolean omitsIncomplete) {
+      this.omitsIncomplete = omitsIncomplete;
       this.subject = subject;
       this.toId = toId;
       this.maxBytes = maxBytes;
@@ -262,16 +232,24 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     private CompletableFuture<Void> take(List<Row> page, int from) {
       for (int i = from; i < page.size() && !isFull(); i++) {
         CompletableFuture<StoredMessage> message = message(subject, page.get(i));
-        if (!message.isDone()) {
+        if (!message.isDone() || message.isCompletedExceptionally()) {
           int after = i + 1;
-          return message.thenCompose(
-              large -> {
-                add(large);
-                return take(page, after);
-              });
+          long id = page.get(i).getLong(0);
+          return message
+              .thenAccept(this::add)
+              .exceptionallyCompose(failure -> omit(id, failure))
+              .thenCompose(done -> take(page, after));
         }
         add(message.join());
       }
+      return CompletableFuture.completedFuture(null);
+    }
+
+    private CompletableFuture<Void> omit(long id, Throwable failure) {
+      if (!omitsIncomplete || !(failure.getCause() instanceof IncompleteMessageException)) {
+        return CompletableFuture.failedFuture(failure);
+      }
+      nextId = id + 1;
       return CompletableFuture.completedFuture(null);
     }
 

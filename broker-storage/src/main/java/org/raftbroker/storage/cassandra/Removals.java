@@ -16,35 +16,45 @@ record Removals(Requests requests, Reads reads) {
   /** Most buckets that one call removes, because the archiver has other work, too. */
   private static final int MAX_BUCKETS = 64;
 
-  CompletableFuture<Long> remove(Subject subject, long fromId, long toId, long publishedByMillis) {
-
+  CompletableFuture<Long> remove(
+      Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis) {
+    long first = Buckets.bucket(fromId);
     return reads
-        .nextBuckets(subject, Buckets.bucket(fromId), Buckets.bucket(toId), MAX_BUCKETS)
+        .nextBuckets(subject, first, Buckets.bucket(toId), MAX_BUCKETS)
         .thenCompose(
-            buckets -> {
-              if (buckets.isEmpty()) {
-                return CompletableFuture.completedFuture(toId);
+            indexed -> {
+              long upToId =
+                  indexed.isEmpty()
+                      ? toId
+                      : Math.min(toId, Buckets.lastId(indexed.get(indexed.size() - 1)));
+              // Later messages in the last bucket will not need the index, because it is then the
+              // first.
+              boolean dropsIndex = isLast && upToId == toId && requests.omitsFirstBuckets();
+              Removal removal =
+                  new Removal(
+                      requests, subject, toId, writtenByMillis * 1000 + 999, indexed, dropsIndex);
+              CompletableFuture<Void> removed = removal.remove(first);
+              for (long bucket : indexed) {
+                removed =
+                    bucket == first ? removed : removed.thenCompose(done -> removal.remove(bucket));
               }
-              long micros = publishedByMillis * 1000 + 999;
-              long last = buckets.get(buckets.size() - 1);
-              return new Removal(requests, subject, toId, micros)
-                  .removeAll(buckets, 0)
-                  .thenApply(removed -> Math.min(toId, Buckets.lastId(last)));
+              return removed.thenApply(done -> upToId);
             });
   }
 
   /**
    * @param micros timestamp of the deletions; not before that of any row, see {@link Writes}
+   * @param indexed the buckets that have an index row
+   * @param dropsIndex whether no index row of the subject is needed afterwards
    */
-  private record Removal(Requests requests, Subject subject, long toId, long micros) {
-    CompletableFuture<Void> removeAll(List<Long> buckets, int from) {
-      if (from == buckets.size()) {
-        return CompletableFuture.completedFuture(null);
-      }
-      return remove(buckets.get(from)).thenCompose(removed -> removeAll(buckets, from + 1));
-    }
-
-    private CompletableFuture<Void> remove(long bucket) {
+  private record Removal(
+      Requests requests,
+      Subject subject,
+      long toId,
+      long micros,
+      List<Long> indexed,
+      boolean dropsIndex) {
+    CompletableFuture<Void> remove(long bucket) {
       return requests
           .send(what(), Cql.SELECT_PARTS, subject.name(), bucket, toId)
           .thenCompose(this::removeParts)
@@ -70,21 +80,26 @@ record Removals(Requests requests, Reads reads) {
     }
 
     private CompletableFuture<Void> removeRows(long bucket) {
-      String name = subject.name();
-      if (toId < Buckets.lastId(bucket)) {
-        return requests
-            .send(what(), Cql.DELETE_MESSAGES, micros, name, bucket, toId)
-            .thenAccept(rows -> {});
+      boolean isWhole = toId >= Buckets.lastId(bucket);
+      CompletableFuture<Void> removed =
+          isWhole
+              ? send(Cql.DELETE_BUCKET, micros, subject.name(), bucket)
+              : send(Cql.DELETE_MESSAGES, micros, subject.name(), bucket, toId);
+      if (!indexed.contains(bucket) || !(isWhole || dropsIndex)) {
+        return removed;
       }
       // Of equal timestamps the deletion wins, and no index row has a later one.
       long last = Lifetime.NEVER_MICROS;
-      return requests
-          .send(what(), Cql.DELETE_BUCKET, micros, name, bucket)
-          .thenCompose(
-              rows ->
-                  requests.send(
-                      what(), Cql.DELETE_INDEX, last, name, Buckets.epoch(bucket), bucket))
-          .thenAccept(rows -> {});
+      long epoch = Buckets.epoch(bucket);
+      if (dropsIndex && bucket == Buckets.bucket(toId)) {
+        removed = removed.thenCompose(done -> send(Cql.DELETE_EPOCHS, last, subject.name(), epoch));
+      }
+      return removed.thenCompose(
+          done -> send(Cql.DELETE_INDEX, last, subject.name(), epoch, bucket));
+    }
+
+    private CompletableFuture<Void> send(Cql statement, Object... values) {
+      return requests.send(what(), statement, values).thenAccept(rows -> {});
     }
 
     private String what() {

@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
@@ -42,6 +43,11 @@ final class Requests {
     this.connection = connection;
     this.failures = failures;
     this.outage = outage;
+  }
+
+  /** Returns whether only versions from feature level 3 on can use the keyspace. */
+  boolean omitsFirstBuckets() {
+    return connection.version() >= FeatureLevel.ISOLATION;
   }
 
   /**

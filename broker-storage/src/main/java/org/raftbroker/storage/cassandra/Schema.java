@@ -1,76 +1,47 @@
 package org.raftbroker.storage.cassandra;
 
+import static org.raftbroker.storage.cassandra.SchemaStatements.LEVELED;
+import static org.raftbroker.storage.cassandra.SchemaStatements.OWNER_TABLE;
+import static org.raftbroker.storage.cassandra.SchemaStatements.ROW_NAME;
+import static org.raftbroker.storage.cassandra.SchemaStatements.TABLES;
+import static org.raftbroker.storage.cassandra.SchemaStatements.VERSION_TABLE;
+
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.metadata.Node;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.UUID;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.cassandra.SchemaStatements.Table;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Checks keyspace and tables of the archive, and creates what is missing. Several nodes may do so
  * at once. The version of the tables is the feature level for which they were created.
- *
- * <p>Bodies use leveled compaction. Purges and retention delete rows long after they were written,
- * and time-window compaction never merges such a tombstone with its rows. {@code gc_grace_seconds}
- * keeps its default, because a replica that missed a purge must learn of it before the deletion is
- * forgotten.
  */
 record Schema(CassandraConfig config, CqlSession session) {
-  private static final String VERSION_TABLE = "schema_version";
-  private static final String VERSION_NAME = "archive";
-
   /** Long, because all nodes of Cassandra take part, however busy they are. */
   private static final Duration CHANGE_LIMIT = Duration.ofSeconds(30);
 
-  private static final String LEVELED = "compaction = {'class': 'LeveledCompactionStrategy'}";
-
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
-
-  /** A table with its columns and options, and the first feature level that has it. */
-  private record Table(int level, String name, String definition) {}
-
-  /** The table of the version is created first, and its row is written last. */
-  private static final List<Table> TABLES =
-      List.of(
-          new Table(1, VERSION_TABLE, "(name text PRIMARY KEY, version int) WITH"),
-          new Table(
-              1,
-              "messages",
-              "(subject text, bucket bigint, id bigint, frame blob, parts int,"
-                  + " PRIMARY KEY ((subject, bucket), id)) WITH "
-                  + LEVELED
-                  + " AND"),
-          new Table(
-              1,
-              "large_frames",
-              "(subject text, id bigint, part int, bytes blob,"
-                  + " PRIMARY KEY ((subject, id), part)) WITH "
-                  + LEVELED
-                  + " AND"),
-          new Table(
-              1,
-              "buckets",
-              "(subject text, epoch bigint, bucket bigint, PRIMARY KEY ((subject, epoch), bucket)) WITH"),
-          new Table(
-              1, "epochs", "(subject text, epoch bigint, PRIMARY KEY (subject, epoch)) WITH"));
 
   /**
    * Checks that the tables exist and can be read. Blocks. It never creates them, because empty
    * tables under a mistyped name would make all archived messages look expired.
    *
+   * @return their version
    * @throws ArchiveException if they are missing or too new, or the datacenter does not exist
    */
-  void requireTables() {
+  int requireTables() {
     requireDatacenter();
     if (!isComplete(tables())) {
       throw new ArchiveException(
@@ -78,7 +49,108 @@ record Schema(CassandraConfig config, CqlSession session) {
               "%s has no archive in keyspace %s; unless this cluster is new and about to create it, correct cassandra.keyspace and cassandra.contactPoints, or restore the keyspace",
               config.where(), config.keyspace()));
     }
-    var unused = version(); // needs as many replicas as any other read
+    return version(); // needs as many replicas as any other read
+  }
+
+  /** Throws an {@link ArchiveException} unless the keyspace belongs to this cluster. Blocks. */
+  void requireOwner(String archiveId, boolean mayHaveNone) {
+    String owner = owner();
+    if (owner == null && !mayHaveNone) {
+      throw new ArchiveException(
+          String.format(
+              "keyspace %s of %s names no owner, but this cluster's archive is %s; correct cassandra.keyspace, or, if the keyspace was restored or recreated for this cluster, apply the CQL of \"brokerctl storage schema\"",
+              config.keyspace(), config.where(), archiveId));
+    }
+    if (owner != null && !owner.equals(archiveId)) {
+      throw new ArchiveException(
+          String.format(
+              "keyspace %s of %s belongs to archive %s, but this cluster's archive is %s; correct cassandra.keyspace or postgres.schema, because two clusters cannot share either",
+              config.keyspace(), config.where(), owner, archiveId));
+    }
+  }
+
+  private @Nullable String owner() {
+    String cql = "SELECT archive_id FROM " + in(OWNER_TABLE) + " WHERE name = ?";
+    Row row = tables().contains(OWNER_TABLE) ? session.execute(cql, ROW_NAME).one() : null;
+    return row == null ? null : row.getString(0);
+  }
+
+  /**
+   * Records the owner, and migrates the tables to feature level 3. Blocks; may be repeated.
+   *
+   * @param isNew whether the cluster has archived nothing yet, so that any message is foreign
+   */
+  void claim(String archiveId, boolean isNew) {
+    var unused = requireTables();
+    requireOwner(archiveId, true);
+    boolean isOwned = owner() != null;
+    if (isNew
+        && !isOwned
+        && session.execute("SELECT id FROM " + in("messages") + " LIMIT 1").one() != null) {
+      throw new ArchiveException(
+          String.format(
+              "keyspace %s of %s has messages of another cluster; set another cassandra.keyspace",
+              config.keyspace(), config.where()));
+    }
+    raise(FeatureLevel.ISOLATION);
+    if (!isOwned) {
+      run(statements().insertOwner(archiveId));
+      requireOwner(archiveId, false); // another cluster may have come first
+    }
+  }
+
+  /** Returns why the keyspace has too few copies to replace the local ones; else null. Blocks. */
+  @Nullable String replicationShortfall(int localCopies) {
+    int copies = copies();
+    int required = config.requiredCopies(localCopies);
+    return copies >= required
+        ? null
+        : String.format(
+            "keyspace %s of %s keeps %s of the %s required copies, so the nodes keep their local ones; raise its replication factor and repair it, or accept this with cassandra.replicationFactor: %3$s",
+            config.keyspace(), config.where(), copies, required);
+  }
+
+  /** Returns how many copies of each row the local datacenter has. Blocks. */
+  int copies() {
+    String cql = "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?";
+    Row row = session.execute(cql, config.keyspace()).one();
+    Map<String, String> replication =
+        row == null ? Map.of() : Objects.requireNonNull(row.getMap(0, String.class, String.class));
+    String factor =
+        replication.getOrDefault(
+            config.localDatacenter(), replication.getOrDefault("replication_factor", "0"));
+    // "3/1" means three replicas, one of which is transient and keeps no data.
+    String[] parts = factor.split("/", -1);
+    int full = Integer.parseInt(parts[0]) - (parts.length > 1 ? Integer.parseInt(parts[1]) : 0);
+    return Math.min(full, localNodes());
+  }
+
+  private int localNodes() {
+    return (int)
+        session.getMetadata().getNodes().values().stream()
+            .filter(node -> config.localDatacenter().equals(node.getDatacenter()))
+            .count();
+  }
+
+  /**
+   * Checks that the user may read and write the tables, by requests that affect no message: no
+   * subject contains a space.
+   */
+  void requirePrivileges() {
+    Map<String, String> keys =
+        new TreeMap<>(
+            Map.of(
+                "messages", "subject = ' ' AND bucket = 0",
+                "large_frames", "subject = ' ' AND id = 0",
+                "buckets", "subject = ' ' AND epoch = 0",
+                "epochs", "subject = ' '",
+                "checkpoints", "shard = -1 AND incarnation = 0"));
+    keys.keySet().retainAll(tables());
+    keys.forEach(
+        (table, key) -> {
+          session.execute("SELECT * FROM " + in(table) + " WHERE " + key);
+          session.execute("DELETE FROM " + in(table) + " WHERE " + key);
+        });
   }
 
   /**
@@ -86,7 +158,7 @@ record Schema(CassandraConfig config, CqlSession session) {
    */
   private static boolean isComplete(Set<String> tables) {
     return TABLES.stream()
-        .allMatch(table -> table.level > FeatureLevel.FIRST || tables.contains(table.name));
+        .allMatch(table -> table.level() > FeatureLevel.FIRST || tables.contains(table.name()));
   }
 
   private void requireDatacenter() {
@@ -100,10 +172,10 @@ record Schema(CassandraConfig config, CqlSession session) {
   }
 
   /** Creates the keyspace and the tables of a new cluster. Blocks. */
-  void createIfAbsent() {
+  void createIfAbsent(int localCopies) {
     requireDatacenter();
     if (!keyspaceExists()) {
-      createKeyspace();
+      createKeyspace(localCopies);
     }
     Set<String> tables = tables();
     if (!tables.contains(VERSION_TABLE)) {
@@ -122,18 +194,14 @@ record Schema(CassandraConfig config, CqlSession session) {
   }
 
   private void create(int level) {
-    TABLES.stream().filter(table -> table.level <= level).forEach(this::createTable);
+    TABLES.stream()
+        .filter(table -> table.level() <= level)
+        .map(statements()::createTable)
+        .forEach(this::run);
     if (level >= FeatureLevel.ISOLATION) {
       replaceTimeWindowCompaction();
     }
-    // With the level as the timestamp, a node that writes a lower version late changes nothing.
-    run(
-        "INSERT INTO "
-            + in(VERSION_TABLE)
-            + " (name, version) VALUES (?, ?) USING TIMESTAMP "
-            + level,
-        VERSION_NAME,
-        level);
+    run(statements().insertVersion(level));
     log.atInfo()
         .addKeyValue("keyspace", config.keyspace())
         .addKeyValue("version", level)
@@ -153,12 +221,12 @@ record Schema(CassandraConfig config, CqlSession session) {
 
   private void requireNoneOfOurs(Set<String> tables) {
     for (Table table : TABLES) {
-      if (tables.contains(table.name)) {
+      if (tables.contains(table.name())) {
         throw new ArchiveException(
             String.format(
                 "%s has a table %s in keyspace %s that no broker made; set another"
                     + " cassandra.keyspace",
-                config.where(), table.name, config.keyspace()));
+                config.where(), table.name(), config.keyspace()));
       }
     }
   }
@@ -175,17 +243,15 @@ record Schema(CassandraConfig config, CqlSession session) {
     return session.execute(cql, config.keyspace()).one() != null;
   }
 
-  private void createKeyspace() {
-    long nodes =
-        session.getMetadata().getNodes().values().stream()
-            .filter(node -> config.localDatacenter().equals(node.getDatacenter()))
-            .count();
-    long factor = config.replicationFactor() != 0 ? config.replicationFactor() : Math.min(3, nodes);
-    run(
-        String.format(
-            "CREATE KEYSPACE IF NOT EXISTS %s"
-                + " WITH replication = {'class': 'NetworkTopologyStrategy', '%s': %s}",
-            config.keyspace(), config.localDatacenter().replace("'", "''"), factor));
+  private void createKeyspace(int localCopies) {
+    int factor = config.requiredCopies(localCopies);
+    if (config.replicationFactor() == 0 && localNodes() < factor) {
+      throw new ArchiveException(
+          String.format(
+              "%s has %s nodes in datacenter %s, but the brokers keep %s copies of each message; start more nodes, or accept fewer copies by setting cassandra.replicationFactor",
+              config.where(), localNodes(), config.localDatacenter(), factor));
+    }
+    run(statements().createKeyspace(factor));
     log.atInfo()
         .addKeyValue("keyspace", config.keyspace())
         .addKeyValue("replicationFactor", factor)
@@ -202,7 +268,7 @@ record Schema(CassandraConfig config, CqlSession session) {
   /** Returns the tables' version; 0 if no broker has finished creating them. */
   private int version() {
     String cql = "SELECT version FROM " + in(VERSION_TABLE) + " WHERE name = ?";
-    Row row = session.execute(cql, VERSION_NAME).one();
+    Row row = session.execute(cql, ROW_NAME).one();
     int version = row == null ? 0 : row.getInt(0);
     if (version > FeatureLevel.supported()) {
       throw new ArchiveException(
@@ -211,23 +277,16 @@ record Schema(CassandraConfig config, CqlSession session) {
     return version;
   }
 
-  /**
-   * Creates a table whose identity follows from its name. Without a given identity, two nodes of
-   * Cassandra that create the table at the same moment would each choose one, and the rows under
-   * one of them would be lost.
-   */
-  private void createTable(Table table) {
-    String name = in(table.name);
-    UUID id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
-    run("CREATE TABLE IF NOT EXISTS " + name + " " + table.definition + " id = '" + id + "'");
-  }
-
   /** Changes the schema; the driver then waits until the nodes agree on it. */
-  private void run(String change, Object... values) {
-    session.execute(SimpleStatement.newInstance(change, values).setTimeout(CHANGE_LIMIT));
+  private void run(String change) {
+    session.execute(SimpleStatement.newInstance(change).setTimeout(CHANGE_LIMIT));
   }
 
   private String in(String table) {
-    return config.keyspace() + "." + table;
+    return statements().in(table);
+  }
+
+  private SchemaStatements statements() {
+    return new SchemaStatements(config);
   }
 }

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ToLongFunction;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
@@ -25,8 +26,13 @@ import org.raftbroker.storage.cassandra.Connection.Connected;
  * leader that was replaced, does not know it yet, and writes the messages again. An index row's
  * timestamp is the time until which it is needed, so of several writes the one that lives longest
  * stays.
+ *
+ * <p>Reads and removals go directly to the bucket in which they start. So from feature level 3 on,
+ * a subject's first bucket has no index rows, and a subject with one message costs one write.
+ *
+ * @param minTimestampMicros above 0 for a repair, which must override an accidental deletion
  */
-record Writes(Requests requests, IndexRows index) {
+record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
   /**
    * Most rows in a batch of small messages; with larger ones, the limit in bytes is reached first.
    * On two cores, 200 rows of 256 bytes were written 1.1 to 1.5 times as fast as 100 or 50.
@@ -38,7 +44,8 @@ record Writes(Requests requests, IndexRows index) {
   /** How much longer an index row or a part lives than the message that needs it. */
   private static final long SLACK_MILLIS = 2_000;
 
-  CompletableFuture<Void> write(List<StoredMessage> messages, long nowMillis) {
+  CompletableFuture<Void> write(
+      List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
     Map<Partition, List<StoredMessage>> byPartition = new LinkedHashMap<>();
     List<Part> parts = new ArrayList<>();
     for (StoredMessage message : messages) {
@@ -52,7 +59,7 @@ record Writes(Requests requests, IndexRows index) {
       }
     }
     String what = "a write of " + messages.size() + " messages";
-    return writeIndex(what, missing(byPartition), nowMillis)
+    return writeIndex(what, missing(byPartition, startIds), nowMillis)
         .thenCompose(written -> writeParts(what, parts, nowMillis))
         .thenCompose(
             written ->
@@ -77,7 +84,9 @@ record Writes(Requests requests, IndexRows index) {
   }
 
   /** Returns the index rows that are not known to live as long as the messages. */
-  private List<Needed> missing(Map<Partition, List<StoredMessage>> byPartition) {
+  private List<Needed> missing(
+      Map<Partition, List<StoredMessage>> byPartition, ToLongFunction<Subject> startIds) {
+    boolean indexesAll = !requests.omitsFirstBuckets();
     Map<IndexRows.Key, Long> expiryByRow = new LinkedHashMap<>();
     byPartition.forEach(
         (partition, messages) -> {
@@ -88,9 +97,14 @@ record Writes(Requests requests, IndexRows index) {
                   .orElseThrow();
           Subject subject = partition.subject();
           long epoch = Buckets.epoch(partition.bucket());
-          expiryByRow.merge(new IndexRows.Key(subject, true, epoch), expiry, Math::max);
-          expiryByRow.merge(
-              new IndexRows.Key(subject, false, partition.bucket()), expiry, Math::max);
+          long firstBucket = Buckets.bucket(startIds.applyAsLong(subject));
+          if (indexesAll || epoch > Buckets.epoch(firstBucket)) {
+            expiryByRow.merge(new IndexRows.Key(subject, true, epoch), expiry, Math::max);
+          }
+          if (indexesAll || partition.bucket() > firstBucket) {
+            expiryByRow.merge(
+                new IndexRows.Key(subject, false, partition.bucket()), expiry, Math::max);
+          }
         });
     List<Needed> missing = new ArrayList<>();
     expiryByRow.forEach(
@@ -162,8 +176,7 @@ record Writes(Requests requests, IndexRows index) {
    * Combines inserts of one partition into one write to Cassandra. Several partitions would need a
    * logged batch, which costs a second write.
    */
-  private static Statement<?> insert(
-      Connected connected, List<StoredMessage> messages, long nowMillis) {
+  private Statement<?> insert(Connected connected, List<StoredMessage> messages, long nowMillis) {
     List<BoundStatement> inserts = new ArrayList<>(messages.size());
     for (StoredMessage message : messages) {
       boolean isLarge = isLarge(message);
@@ -186,8 +199,8 @@ record Writes(Requests requests, IndexRows index) {
     return message.frame().length > Buckets.INLINE_BYTES;
   }
 
-  private static long timestampMicros(StoredMessage message) {
-    return MessageFrame.publishedAtMillis(message.frame()) * 1000;
+  private long timestampMicros(StoredMessage message) {
+    return Math.max(minTimestampMicros, MessageFrame.publishedAtMillis(message.frame()) * 1000);
   }
 
   private static int ttlWithSlack(long expiresAtMillis, long nowMillis) {

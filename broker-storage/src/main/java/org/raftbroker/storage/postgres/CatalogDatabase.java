@@ -32,7 +32,9 @@ final class CatalogDatabase implements AutoCloseable {
    */
   static final int MAX_CONNECTIONS = 4;
 
-  private static final String READ_ONLY = "25006"; // a SQLSTATE
+  // SQLSTATEs
+  private static final String READ_ONLY = "25006";
+  private static final String UNDEFINED_TABLE = "42P01";
 
   private final PostgresConfig config;
   private final CatalogSchema schema;
@@ -77,8 +79,10 @@ final class CatalogDatabase implements AutoCloseable {
       noteUp();
       return result;
     } catch (SQLException e) {
-      if (READ_ONLY.equals(e.getSQLState())) {
-        giveUp(pool); // after a switchover, only new connections reach the new primary
+      // After a switchover, only new connections reach the new primary. And a new pool creates the
+      // tables again if they were dropped.
+      if (READ_ONLY.equals(e.getSQLState()) || UNDEFINED_TABLE.equals(e.getSQLState())) {
+        giveUp(pool);
       }
       throw noteDown(failures.of(e));
     }

@@ -1,7 +1,13 @@
 package org.raftbroker.storage.postgres;
 
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
+import java.util.Objects;
 import javax.sql.DataSource;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.MigrationInfo;
@@ -15,6 +21,10 @@ import org.raftbroker.storage.ArchiveException;
  */
 record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
   private static final String MIGRATIONS = "classpath:org/raftbroker/storage/postgres";
+
+  /** All migrations in order; {@code baseline.sql.txt} names the last one. */
+  private static final List<String> SCRIPTS =
+      List.of("V1_1__catalog.sql", "V1_2__subject_settings.sql", "V3_1__archive_id.sql");
 
   private static final String INSUFFICIENT_PRIVILEGE = "42501"; // a SQLSTATE
 
@@ -106,6 +116,49 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
     if (migrations.pending().length > 0) {
       flyway.migrate();
+    }
+  }
+
+  /** Returns what the user may do; throws an {@link ArchiveException} if that is not enough. */
+  String requirePrivileges(Connection connection) throws SQLException {
+    String sql =
+        """
+        SELECT privilege || ' on ' || name
+        FROM unnest(ARRAY['cluster', 'shards', 'subjects', 'reserved_ids']) AS name,
+          unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege
+        WHERE NOT has_table_privilege(name, privilege)""";
+    List<String> missing = Sql.query(connection, sql, row -> row.getString(1));
+    if (!missing.isEmpty()) {
+      throw new ArchiveException(
+          String.format(
+              "user \"%s\" lacks %s; apply the grants of \"brokerctl storage schema\"",
+              config.username(), String.join(", ", missing)));
+    }
+    return "may read and write";
+  }
+
+  /** Returns a script that prepares a new schema for a user without schema privileges. */
+  String script() {
+    StringBuilder script = new StringBuilder("BEGIN;\n");
+    script.append(
+        "CREATE SCHEMA \"%s\";\nSET LOCAL search_path = \"%1$s\";\n\n".formatted(config.schema()));
+    SCRIPTS.forEach(name -> script.append(resource(name)).append('\n'));
+    String user = '"' + config.username().replace("\"", "\"\"") + '"';
+    return script
+        .append(resource("baseline.sql.txt"))
+        .append("\nGRANT USAGE ON SCHEMA \"%s\" TO %s;\n".formatted(config.schema(), user))
+        .append(
+            "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA \"%s\" TO %s;\n"
+                .formatted(config.schema(), user))
+        .append("COMMIT;\n")
+        .toString();
+  }
+
+  private static String resource(String name) {
+    try (InputStream in = Objects.requireNonNull(CatalogSchema.class.getResourceAsStream(name))) {
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

@@ -11,9 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveException;
@@ -24,6 +26,7 @@ import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.StorageCheck;
 
 /**
  * The catalog in a PostgreSQL schema of its own. Works while the database is up, and again as soon
@@ -118,6 +121,7 @@ public final class PostgresCatalog implements Catalog {
 
   private final PostgresConfig config;
   private final CatalogDatabase database;
+  private final CatalogSchema schema;
   private final int firstShards;
 
   /**
@@ -131,7 +135,8 @@ public final class PostgresCatalog implements Catalog {
   public PostgresCatalog(PostgresConfig config, String clusterName, int shards) {
     this.config = config;
     this.firstShards = shards;
-    this.database = new CatalogDatabase(config, new CatalogSchema(config, clusterName, shards));
+    this.schema = new CatalogSchema(config, clusterName, shards);
+    this.database = new CatalogDatabase(config, schema);
   }
 
   /**
@@ -140,6 +145,55 @@ public final class PostgresCatalog implements Catalog {
    */
   public void raiseLevel(int level) {
     database.migrate(level);
+  }
+
+  @Override
+  public String archiveId() {
+    // The column exists only from feature level 3 on.
+    String sql = "SELECT coalesce(to_jsonb(cluster) ->> 'archive_id', '') FROM cluster";
+    return database.call(
+        connection -> String.join("", Sql.query(connection, sql, row -> row.getString(1))));
+  }
+
+  @Override
+  public boolean isClaimedBy(String archiveId) {
+    String owner = archiveId();
+    if (!owner.isEmpty() && !owner.equals(archiveId)) {
+      throw new ArchiveException(
+          String.format(
+              "schema \"%s\" at %s belongs to archive %s, but this cluster's archive is %s; set postgres.schema to this cluster's schema, or to a new one",
+              config.schema(), config.url(), owner, archiveId));
+    }
+    return !owner.isEmpty();
+  }
+
+  @Override
+  public void claim(String archiveId) {
+    if (!isClaimedBy(archiveId)) {
+      database.migrate(FeatureLevel.ISOLATION);
+      database.call(
+          connection ->
+              Sql.update(
+                  connection,
+                  "UPDATE cluster SET archive_id = ? WHERE archive_id IS NULL",
+                  archiveId));
+      var unused = isClaimedBy(archiveId); // another cluster may have come first
+    }
+  }
+
+  /** Checks ownership and privileges. Blocks. */
+  public List<StorageCheck> check(String archiveId) {
+    return List.of(
+        StorageCheck.run(
+            "postgres ownership",
+            () ->
+                "schema " + config.schema() + (isClaimedBy(archiveId) ? "" : ", not claimed yet")),
+        StorageCheck.run("postgres privileges", () -> database.call(schema::requirePrivileges)));
+  }
+
+  /** Returns the SQL that creates the schema and grants the broker's user what it needs. */
+  public String schema() {
+    return schema.script();
   }
 
   @Override
@@ -163,23 +217,26 @@ public final class PostgresCatalog implements Catalog {
   public void open(int shard, Incarnation incarnation, long skippedIds) {
     database.call(
         connection -> {
-          int begun =
-              Sql.update(connection, BEGIN, shard, incarnation.number(), incarnation.logId());
-          if (begun == 0) {
+          if (!begin(connection, shard, incarnation)) {
             refuseIfTakenOver(shard, incarnation, newest(connection, shard));
           } else if (skippedIds > 0) {
-            Sql.update(
-                connection,
-                END_CHILDREN,
-                incarnation.number(),
-                incarnation.logId(),
-                firstShards,
-                shard);
             Sql.update(connection, KEEP_SKIPPED, skippedIds, shard);
             Sql.update(connection, SKIP, skippedIds, skippedIds, shard);
           }
           return true;
         });
+  }
+
+  /** Returns false if this incarnation or a later one has begun already. */
+  private boolean begin(Connection connection, int shard, Incarnation incarnation)
+      throws SQLException {
+    boolean isNew =
+        Sql.update(connection, BEGIN, shard, incarnation.number(), incarnation.logId()) == 1;
+    if (isNew) {
+      Sql.update(
+          connection, END_CHILDREN, incarnation.number(), incarnation.logId(), firstShards, shard);
+    }
+    return isNew;
   }
 
   /**
@@ -198,6 +255,9 @@ public final class PostgresCatalog implements Catalog {
     database.call(
         connection -> {
           if (advance(connection, step)) {
+            for (int from = 0; from < step.forgotten().size(); from += MAX_ROWS) {
+              delete(connection, page(step.forgotten(), from));
+            }
             for (int from = 0; from < step.subjects().size(); from += MAX_ROWS) {
               upsertSubjects(connection, step, page(step.subjects(), from));
             }
@@ -211,7 +271,11 @@ public final class PostgresCatalog implements Catalog {
 
   @Override
   public boolean resynchronize(
-      int shard, ArchiveState state, long nowMillis, Iterator<Page> pages) {
+      int shard,
+      ArchiveState state,
+      long nowMillis,
+      Iterator<Page> pages,
+      Predicate<Subject> isForgotten) {
     ArchiveStep all =
         new ArchiveStep(
             shard,
@@ -220,18 +284,56 @@ public final class PostgresCatalog implements Catalog {
             state.archivedIndex(),
             List.of(),
             List.of(),
+            List.of(),
             state.backlogMessages(),
             nowMillis);
     return database.call(
         connection -> {
+          // The catalog may be empty, or from before the last recovery.
+          if (newest(connection, shard % firstShards).number() < state.incarnation().number()) {
+            var unused = begin(connection, shard % firstShards, state.incarnation());
+          }
           boolean wasBehind = advance(connection, all);
           while (wasBehind && pages.hasNext()) {
             Page page = pages.next();
             upsertSubjects(connection, all, page.subjects());
             upsertReserved(connection, page.reserved());
           }
+          if (wasBehind) {
+            deleteForgotten(connection, all, isForgotten);
+          }
           return wasBehind;
         });
+  }
+
+  /** Examines the rows that a resynchronization has not written. */
+  private void deleteForgotten(
+      Connection connection, ArchiveStep all, Predicate<Subject> isForgotten) throws SQLException {
+    String sql =
+        "SELECT name FROM subjects WHERE shard = ? AND name > ? AND updated_at <> ? ORDER BY name LIMIT ?";
+    String after = "";
+    while (true) {
+      List<Subject> page =
+          Sql.query(
+              connection,
+              sql,
+              row -> Subject.accepted(row.getString(1)),
+              all.shard() % firstShards,
+              after,
+              time(all.atMillis()),
+              MAX_ROWS);
+      if (page.isEmpty()) {
+        return;
+      }
+      delete(connection, page.stream().filter(isForgotten).toList());
+      after = page.get(page.size() - 1).name();
+    }
+  }
+
+  private static void delete(Connection connection, List<Subject> subjects) throws SQLException {
+    Object names = texts(subjects, Subject::name);
+    Sql.update(connection, "DELETE FROM subjects WHERE name = ANY (?::text[])", names);
+    Sql.update(connection, "DELETE FROM reserved_ids WHERE subject = ANY (?::text[])", names);
   }
 
   private static <T> List<T> page(List<T> all, int from) {
@@ -264,7 +366,7 @@ public final class PostgresCatalog implements Catalog {
       throw new ArchiveException(
           String.format(
               "shard %s is at incarnation %s in the catalog at %s, not at %s, which was never"
-                  + " opened there; was the database restored from an old backup?",
+                  + " opened there; it will be resynchronized",
               step.shard(), newest.number(), config.url(), step.incarnation().number()));
     }
     String isBehind = "SELECT archived_index < ? FROM shards WHERE shard = ?";

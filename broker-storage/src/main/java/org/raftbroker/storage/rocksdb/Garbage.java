@@ -78,7 +78,7 @@ final class Garbage {
     for (Changes.RemovedRange run : changes.kept().removed()) {
       count(run.subjectNumber(), run.bytes());
     }
-    for (BacklogRange run : changes.archived()) {
+    for (BacklogRange run : RocksShardStore.moved(changes)) {
       count(run.subjectNumber(), run.bytes());
     }
     for (ShardView.ExpiringMessage message : changes.expiredMessages()) {

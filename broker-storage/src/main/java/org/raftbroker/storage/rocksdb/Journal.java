@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Changes;
@@ -66,7 +67,8 @@ final class Journal {
     boolean adopts =
         !changes.subjects().isEmpty()
             && changes.archive().incarnation().number() != 0
-            && !changes.archive().open();
+            && !changes.archive().open()
+            && changes.level() < FeatureLevel.ISOLATION;
     if (adopts) {
       // The archive has messages that this log never saw.
       middle = here;

@@ -23,6 +23,7 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.GroupChanges;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.JournalPosition;
@@ -83,7 +84,25 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public @Nullable SubjectState subject(Subject subject) {
-    return store.subjectRows.get(subject);
+    SubjectState state = store.subjectRows.get(subject);
+    return state == null ? null : converted(state);
+  }
+
+  private SubjectState converted(SubjectState state) {
+    Rows.Position position = store.position;
+    ArchiveState archive = position.archive();
+    return archive.isTiered(position.level()) ? state.tiered(archive.wasEmbedded()) : state;
+  }
+
+  @Override
+  public int level() {
+    return store.position.level();
+  }
+
+  @Override
+  public List<EvictedRange> evictedRanges(Subject subject, long fromId, int limit) {
+    SubjectState state = store.subjectRows.lagging(subject);
+    return state == null ? List.of() : store.tier.ranges(state.number(), fromId, limit);
   }
 
   @Override
@@ -111,15 +130,26 @@ class RocksShardReader implements ShardReader {
           Subject subject = Subject.accepted(Rows.text(row.key(), 0));
           return range().contains(subject)
               ? new KnownSubject(
-                  subject, store.subjectRows.complete(subject, row.value()), settings(subject))
+                  subject,
+                  converted(store.subjectRows.complete(subject, row.value())),
+                  settings(subject))
               : null;
         });
   }
 
   @Override
   public List<KnownSubject> removalsDue(int limit) {
+    return listed(Rows.REMOVAL, limit);
+  }
+
+  @Override
+  public List<KnownSubject> archiveRemovalsDue(int limit) {
+    return listed(archive().isTiered(level()) ? Rows.ARCHIVE_REMOVAL : Rows.REMOVAL, limit);
+  }
+
+  private List<KnownSubject> listed(byte tag, int limit) {
     return named(
-        Rows.REMOVAL,
+        tag,
         0,
         limit,
         (subject, row) -> {
@@ -299,8 +329,9 @@ class RocksShardReader implements ShardReader {
         Rows.numbers(Rows.BACKLOG, first),
         Rows.after(Rows.BACKLOG),
         row -> {
-          Subject subject = names.computeIfAbsent(Rows.number(row.key(), 1), store::name);
-          BacklogRange run = Rows.backlogRun(subject, row.key(), row.value());
+          BacklogRange run =
+              Rows.backlogRun(
+                  number -> names.computeIfAbsent(number, store::name), row.key(), row.value());
           return wanted.test(run) && found.add(run);
         });
     return found;
@@ -308,10 +339,10 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public boolean hasRemovable(long nowMillis) {
-    // With an archive, its archiver removes unreadable messages.
+    // Below feature level 3, the archiver removes unreadable messages.
     return isAnyUntil(Rows.EXPIRES, store.nextExpires, nowMillis)
         || isAnyUntil(Rows.FORGETS, store.nextForgets, nowMillis)
-        || (!archive().open() && !removalsDue(1).isEmpty());
+        || ((!archive().open() || archive().isTiered(level())) && !removalsDue(1).isEmpty());
   }
 
   private boolean isAnyUntil(byte tag, byte[] from, long timeMillis) {

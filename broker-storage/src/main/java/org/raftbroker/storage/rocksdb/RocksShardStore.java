@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
@@ -52,6 +53,12 @@ public final class RocksShardStore implements AutoCloseable {
   /** The size marks of so many bytes of messages are deleted as a range, too. */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
 
+  /**
+   * With an archive, only messages that expire this soon get a row in the expiry index. The others
+   * are evicted first, and their rows would outlive them.
+   */
+  private static final long MAX_LOCAL_EXPIRY_MILLIS = TimeUnit.DAYS.toMillis(1);
+
   final Database db;
   private final RocksShardView view = new RocksShardView(this);
   private final RocksShardReader reader = new RocksShardReader(this);
@@ -63,6 +70,7 @@ public final class RocksShardStore implements AutoCloseable {
   final DeltaRows cursors;
   final PendingRows pending;
   final Journal journal;
+  final TierRows tier;
   private final Garbage garbage;
   final Map<Long, OriginState> origins = new HashMap<>();
 
@@ -94,6 +102,7 @@ public final class RocksShardStore implements AutoCloseable {
     this.split = lastSplit == null ? SplitState.NONE : Rows.split(lastSplit);
     this.groups = new GroupRows(db);
     this.garbage = new Garbage(db);
+    this.tier = new TierRows(db);
     this.cursors =
         new DeltaRows(
             db, Rows.CURSOR, Rows.DELTA, () -> budget.cacheBytes(), new DeltaRows.Observer() {});
@@ -154,7 +163,7 @@ public final class RocksShardStore implements AutoCloseable {
     }
     // Before the messages leave the store: a reader that misses a message must learn that it is
     // archived. Everything else in a subject's new state becomes visible after the write.
-    changes.archived().forEach(subjects::archived);
+    moved(changes).forEach(subjects::archived);
     // A reader that sees the entry must also see that it has split the shard.
     split = Objects.requireNonNullElse(changes.split(), split);
     db.whileOpen(
@@ -219,8 +228,7 @@ public final class RocksShardStore implements AutoCloseable {
       for (StoredMessage message : changes.messages()) {
         long number = numberIn(changes, message.subject());
         batch.put(db.messages, Rows.messageKey(number, message.id()), message.frame());
-        // Messages that go to the archive expire there.
-        if (message.expiresAtMillis() != 0 && !changes.archive().open()) {
+        if (expiresLocally(message, changes)) {
           batch.put(
               Rows.expiresKey(message.expiresAtMillis(), number, message.id()),
               ByteBuffer.allocate(4).putInt(message.frame().length).array());
@@ -242,10 +250,15 @@ public final class RocksShardStore implements AutoCloseable {
       if (nextSplit != null) {
         batch.put(Rows.numbers(Rows.SPLIT), Rows.splitValue(nextSplit));
       }
-      dropArchived(batch, changes.archived());
+      dropArchived(batch, changes);
+      tier.write(batch, changes);
       putRetention(batch, changes);
       for (ShardView.ExpiringMessage message : changes.expiredMessages()) {
-        batch.delete(db.messages, Rows.messageKey(message.subjectNumber(), message.id()));
+        if (message.isEvictedRange()) {
+          batch.delete(Rows.numbers(Rows.EVICTED, message.subjectNumber(), message.id()));
+        } else {
+          batch.delete(db.messages, Rows.messageKey(message.subjectNumber(), message.id()));
+        }
         batch.delete(
             Rows.expiresKey(message.expiresAtMillis(), message.subjectNumber(), message.id()));
       }
@@ -312,11 +325,29 @@ public final class RocksShardStore implements AutoCloseable {
     return before != null && !before.isDeleted();
   }
 
-  private void dropArchived(WriteBatch batch, List<BacklogRange> archived) throws RocksDBException {
-    for (BacklogRange run : archived) {
+  private boolean expiresLocally(StoredMessage message, Changes changes) {
+    return message.expiresAtMillis() != 0
+        && (!changes.archive().open()
+            || (changes.archive().isTiered(position.level())
+                && message.expiresAtMillis() - changes.timeMillis() <= MAX_LOCAL_EXPIRY_MILLIS));
+  }
+
+  /** Returns the archived runs that leave the store at once, as they do below feature level 3. */
+  static List<BacklogRange> moved(Changes changes) {
+    return changes.archived().isEmpty()
+        ? List.of()
+        : changes.archived().stream()
+            .filter(run -> !run.isForgotten())
+            .filter(
+                run -> Objects.requireNonNull(changes.subjects().get(run.subject())).tier() == null)
+            .toList();
+  }
+
+  private void dropArchived(WriteBatch batch, Changes changes) throws RocksDBException {
+    for (BacklogRange run : changes.archived()) {
       batch.delete(Rows.backlogKey(run));
     }
-    for (BacklogRange run : BacklogRange.joined(archived)) {
+    for (BacklogRange run : BacklogRange.joined(moved(changes))) {
       if (run.messages() >= MIN_RANGE_MESSAGES) {
         deleteMessages(batch, run.subjectNumber(), run.fromId(), run.toId());
       } else if (run.messages() > 0) {
@@ -408,6 +439,9 @@ public final class RocksShardStore implements AutoCloseable {
       }
     } else if (run.messages() > 0) {
       deleteEach(batch, db.messages, Rows.MESSAGE, run);
+    }
+    if (state.tier() != null) {
+      return; // size marks stay while the archive has their messages
     }
     // The marks of a pruned subject also cover what is in the archive.
     boolean isWhole = kept.forgotten().contains(run.subject());

@@ -32,11 +32,6 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   }
 
   @Override
-  public int level() {
-    return store.position.level();
-  }
-
-  @Override
   public long lastSubjectNumber() {
     return store.position.lastSubjectNumber();
   }
@@ -160,7 +155,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
         break;
       }
       SubjectState state = known.state();
-      if (state.firstId() > state.lastId()) {
+      if (state.removableId() >= state.lastId()) {
         // Nothing is kept, so the state has the sums, and no message must be read.
         runs.add(
             new Changes.RemovedRange(
@@ -184,9 +179,13 @@ final class RocksShardView extends RocksShardReader implements ShardView {
   private Changes.RemovedRange unreadable(KnownSubject known, long maxMessages, long maxBytes) {
     long number = known.state().number();
     long fromId = known.state().kept().removedId() + 1;
-    long[] toId = {known.state().firstId() - 1};
+    long[] toId = {known.state().removableId()};
     long[] messages = {0};
     long[] bytes = {0};
+    if (toId[0]
+        < fromId) { // a removal from before feature level 3, which concerns only the archive
+      return new Changes.RemovedRange(known.subject(), number, fromId, fromId - 1, 0, 0);
+    }
     store.db.scan(
         store.db.messages,
         Rows.messageKey(number, fromId),

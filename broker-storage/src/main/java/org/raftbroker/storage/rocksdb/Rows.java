@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.LongFunction;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
@@ -45,8 +46,10 @@ import org.raftbroker.storage.VersionedMap;
  * T number                             up to which id messages may outlive the maximum age
  * M number id                          message frame
  * R number fromId                      toId of a reserved run
- * X expiresAt number id                frame size of a message that expires; without an archive only
- * B logIndex number fromId             toId, messages, bytes of a run that is not archived yet
+ * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
+ * B logIndex number fromId             toId, messages, bytes of a run that is not archived yet; name of a forgotten subject
+ * A number fromId                      toId, expiry window, skipped: messages that only the archive has
+ * a number                             (empty) the subject has unreadable messages in the archive
  * K number beginning                   idempotency keys that share a row: {@link KeyRow}; number 0: of all subjects
  * L time number beginning              (empty) when some of these keys must be forgotten
  * O origin slot                        sequence, log time, outcome; a slot is the sequence modulo the window
@@ -82,6 +85,8 @@ final class Rows {
   static final byte FORGETS = 'L';
   static final byte ORIGIN = 'O';
   static final byte BACKLOG = 'B';
+  static final byte EVICTED = 'A';
+  static final byte ARCHIVE_REMOVAL = 'a';
   static final byte SETTINGS = 'G';
   static final byte SIZE_MARK = 'V';
   static final byte REMOVAL = 'D';
@@ -165,21 +170,22 @@ final class Rows {
     }
 
     byte[] value() {
-      return ByteBuffer.allocate(93)
-          .putInt(level)
-          .putLong(term)
-          .putLong(logIndex)
-          .putLong(timeMillis)
-          .putLong(lastSubjectNumber)
-          .putLong(archive.incarnation().number())
-          .putLong(archive.incarnation().logId())
-          .put((byte) (archive.open() ? 1 : 0))
-          .putLong(archive.archivedIndex())
-          .putLong(archive.backlogMessages())
-          .putLong(archive.backlogIds())
-          .putLong(archive.backlogBytes())
-          .putLong(subjects)
-          .array();
+      ByteBuffer out =
+          ByteBuffer.allocate(archive.wasEmbedded() ? 94 : 93)
+              .putInt(level)
+              .putLong(term)
+              .putLong(logIndex)
+              .putLong(timeMillis)
+              .putLong(lastSubjectNumber)
+              .putLong(archive.incarnation().number())
+              .putLong(archive.incarnation().logId())
+              .put((byte) (archive.open() ? 1 : 0))
+              .putLong(archive.archivedIndex())
+              .putLong(archive.backlogMessages())
+              .putLong(archive.backlogIds())
+              .putLong(archive.backlogBytes())
+              .putLong(subjects);
+      return (archive.wasEmbedded() ? out.put((byte) 1) : out).array();
     }
 
     static Position of(byte[] value) {
@@ -200,7 +206,8 @@ final class Rows {
               in.getLong(),
               in.getLong(),
               in.getLong(),
-              in.getLong()),
+              in.getLong(),
+              value.length > 93),
           in.getLong());
     }
   }
@@ -211,25 +218,35 @@ final class Rows {
   }
 
   static byte[] subjectValue(SubjectState state) {
-    return ByteBuffer.allocate(132)
-        .putLong(state.number())
-        .putLong(state.createdAtMillis())
-        .putLong(state.head().id())
-        .putLong(state.head().messageId())
-        .putInt(state.head().checksum())
-        .putLong(state.head().reservedFrom())
-        .putLong(state.head().millis())
-        .putLong(state.stored().messages())
-        .putLong(state.stored().bytes())
-        .putLong(state.archived().id())
-        .putLong(state.archived().messages())
-        .putLong(state.archived().bytes())
-        .putLong(state.archived().changedIndex())
-        .putLong(state.kept().firstId())
-        .putLong(state.kept().messages())
-        .putLong(state.kept().removedId())
-        .putLong(state.kept().publishedBytes())
-        .array();
+    SubjectState.Tier tier = state.tier();
+    ByteBuffer out =
+        ByteBuffer.allocate(tier == null ? 132 : 180)
+            .putLong(state.number())
+            .putLong(state.createdAtMillis())
+            .putLong(state.head().id())
+            .putLong(state.head().messageId())
+            .putInt(state.head().checksum())
+            .putLong(state.head().reservedFrom())
+            .putLong(state.head().millis())
+            .putLong(state.stored().messages())
+            .putLong(state.stored().bytes())
+            .putLong(state.archived().id())
+            .putLong(state.archived().messages())
+            .putLong(state.archived().bytes())
+            .putLong(state.archived().changedIndex())
+            .putLong(state.kept().firstId())
+            .putLong(state.kept().messages())
+            .putLong(state.kept().removedId())
+            .putLong(state.kept().publishedBytes());
+    if (tier != null) {
+      out.putLong(tier.evictedId())
+          .putLong(tier.removedId())
+          .putLong(tier.uncheckedFromId())
+          .putLong(tier.uncheckedToId())
+          .putLong(tier.expiresByMillis())
+          .putLong(tier.backlogBytes());
+    }
+    return out.array();
   }
 
   static SubjectState subjectState(byte[] value) {
@@ -240,7 +257,11 @@ final class Rows {
         new Head(in.getLong(), in.getLong(), in.getInt(), in.getLong(), in.getLong()),
         new Stored(in.getLong(), in.getLong()),
         new Archived(in.getLong(), in.getLong(), in.getLong(), in.getLong()),
-        new Kept(in.getLong(), in.getLong(), in.getLong(), in.getLong()));
+        new Kept(in.getLong(), in.getLong(), in.getLong(), in.getLong()),
+        in.hasRemaining()
+            ? new SubjectState.Tier(
+                in.getLong(), in.getLong(), in.getLong(), in.getLong(), in.getLong(), in.getLong())
+            : null);
   }
 
   static byte[] settingsValue(SubjectSettings settings) {
@@ -293,23 +314,26 @@ final class Rows {
   }
 
   static byte[] backlogValue(BacklogRange run) {
-    return ByteBuffer.allocate(24)
+    byte[] name = run.isForgotten() ? run.subject().utf8() : new byte[0];
+    return ByteBuffer.allocate(24 + name.length)
         .putLong(run.toId())
         .putLong(run.messages())
         .putLong(run.bytes())
+        .put(name)
         .array();
   }
 
-  static BacklogRange backlogRun(Subject subject, byte[] key, byte[] value) {
+  static BacklogRange backlogRun(LongFunction<Subject> names, byte[] key, byte[] value) {
     ByteBuffer in = ByteBuffer.wrap(value);
+    long toId = in.getLong();
+    long messages = in.getLong();
+    long bytes = in.getLong();
+    Subject subject =
+        in.hasRemaining()
+            ? Subject.accepted(StandardCharsets.UTF_8.decode(in).toString())
+            : names.apply(number(key, 1));
     return new BacklogRange(
-        number(key, 0),
-        subject,
-        number(key, 1),
-        number(key, 2),
-        in.getLong(),
-        in.getLong(),
-        in.getLong());
+        number(key, 0), subject, number(key, 1), number(key, 2), toId, messages, bytes);
   }
 
   record OriginRow(long sequence, long timeMillis, Outcome outcome) {

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -22,13 +23,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.RandomMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.testservers.NeedsCassandra;
+import org.raftbroker.time.SystemScheduler;
 
 /** Tests with a real Cassandra. Each test uses its own subjects. */
 @NeedsCassandra
@@ -45,6 +47,7 @@ final class CassandraArchiveTest {
   static void connect(CassandraServer server) {
     config = server.config();
     archive = server.archive(config);
+    archive.claim("ours", true).join();
     session = server.session();
   }
 
@@ -100,7 +103,7 @@ final class CassandraArchiveTest {
 
     assertThat(messageOrNull(subject, 1)).isNull();
     assertSame(read(subject, 1, 1_000_000_000_000L, ALL), List.of(), 1_000_000_000_000L);
-    assertThat(firstIdAtOrAfter(subject, 1_000, 0)).isEqualTo(1_001);
+    assertThat(firstIdAtOrAfter(subject, 1_000, 0)).isEqualTo(1);
     write(List.of());
   }
 
@@ -172,18 +175,117 @@ final class CassandraArchiveTest {
 
   /** With time-window compaction, deleting old messages never freed their disk space. */
   @Test
-  void migratesToLeveledCompactionAtLevelThree() {
+  void migratesToLeveledCompactionAtLevelThree(CassandraServer server) {
+    CassandraConfig own = server.config();
     String query =
         "SELECT compaction FROM system_schema.tables WHERE keyspace_name = '%s' AND table_name = 'messages'"
-            .formatted(config.keyspace());
-    session.execute(
-        "ALTER TABLE "
-            + config.keyspace()
-            + ".messages WITH compaction = {'class': 'TimeWindowCompactionStrategy'}");
+            .formatted(own.keyspace());
+    try (CassandraArchive old = server.archive(own)) {
+      session.execute(
+          "ALTER TABLE "
+              + own.keyspace()
+              + ".messages WITH compaction = {'class': 'TimeWindowCompactionStrategy'}");
 
-    archive.raiseLevel(FeatureLevel.ISOLATION);
+      old.claim("ours", false).join();
+    }
 
     assertThat(row(query).getFormattedContents()).contains("LeveledCompactionStrategy");
+  }
+
+  /** Each finished job used to leave two index rows behind. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2_500})
+  void aRemovedSubjectLeavesNoRows(int messages) {
+    Subject subject = new Subject("job.of" + messages);
+    long firstId = Buckets.firstId(Buckets.EPOCH_BUCKETS) - 1_000;
+    long lastId = firstId + messages - 1;
+    archive.write(messages(subject, firstId, lastId), any -> firstId, 0).join();
+    assertSame(read(subject, firstId, lastId, ALL), messages(subject, firstId, lastId), lastId);
+
+    for (long removed = firstId - 1; removed < lastId; ) {
+      removed =
+          archive.remove(subject, removed + 1, lastId, true, System.currentTimeMillis()).join();
+    }
+
+    for (String table : List.of("messages", "buckets", "epochs")) {
+      assertThat(
+              row("SELECT count(*) FROM %s."
+                      + table
+                      + " WHERE subject = '"
+                      + subject
+                      + "' ALLOW FILTERING")
+                  .getLong(0))
+          .as(table)
+          .isZero();
+    }
+  }
+
+  @Test
+  void aRepairOverridesAnAccidentalDeletion() {
+    Subject subject = new Subject("repaired");
+    List<StoredMessage> written =
+        List.of(message(subject, 1, 1, NEVER, LARGE), message(subject, 2));
+    write(written);
+    session.execute(
+        "DELETE FROM "
+            + config.keyspace()
+            + ".large_frames WHERE subject = 'repaired' AND id = 1 AND part = 2");
+    assertSame(archive.readIntact(subject, 1, 2, ALL).join(), written.subList(1, 2), 2);
+
+    archive.rewrite(written, any -> 1, System.currentTimeMillis() + 1).join();
+
+    assertSame(read(subject, 1, 2, ALL), written, 2);
+  }
+
+  @Test
+  void rejectsAnotherClusterBeforeItReadsOrWrites() {
+    var foreign = new KeyspaceOwner("theirs", KeyspaceOwner.Claim.RECORDED, 1);
+    try (CassandraArchive other =
+        CassandraArchive.connect(config, () -> foreign, SystemScheduler.create("test", 1))) {
+      for (Supplier<CompletableFuture<?>> call :
+          List.<Supplier<CompletableFuture<?>>>of(
+              other::refresh,
+              () -> other.claim("theirs", true),
+              () -> other.message(new Subject("any"), 1),
+              () -> other.write(messages(new Subject("foreign"), 1, 1), any -> 1, 0))) {
+        assertThat(call.get())
+            .failsWithin(Duration.ofMinutes(1))
+            .withThrowableThat()
+            .withMessageContaining("belongs to archive ours");
+      }
+    }
+  }
+
+  /** A broker that first met one of three nodes used to create a keyspace with one replica. */
+  @Test
+  void neverGuessesALowerReplicationFactor(CassandraServer server) {
+    var three = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 3);
+    try (CassandraArchive fresh =
+            CassandraArchive.connect(
+                server.config(), () -> three, SystemScheduler.create("test", 1));
+        CassandraArchive grown =
+            CassandraArchive.connect(config, () -> three, SystemScheduler.create("test", 1))) {
+      grown.refresh().join();
+
+      assertThat(fresh.create())
+          .failsWithin(Duration.ofMinutes(1))
+          .withThrowableThat()
+          .withMessageContaining("cassandra.replicationFactor");
+      assertThat(grown.replicationShortfall()).contains("keeps 1 of the 3 required copies");
+      assertThat(archive.replicationShortfall()).isNull();
+    }
+  }
+
+  @Test
+  void theScriptPreparesAKeyspace(CassandraServer server) {
+    var owner = new KeyspaceOwner("scripted", KeyspaceOwner.Claim.RECORDED, 1);
+    try (CassandraArchive scripted =
+        CassandraArchive.connect(server.config(), () -> owner, SystemScheduler.create("test", 1))) {
+      // The test server has no authorizer, and so rejects grants.
+      scripted.schema().lines().filter(line -> !line.startsWith("GRANT")).forEach(session::execute);
+
+      assertThat(scripted.check()).hasSize(3).allMatch(StorageCheck::passed);
+    }
   }
 
   @Test
@@ -201,7 +303,8 @@ final class CassandraArchiveTest {
   private static long removeAll(Subject subject, long fromId, long toId) {
     long removed = fromId - 1;
     while (removed < toId) {
-      long upToId = archive.remove(subject, removed + 1, toId, System.currentTimeMillis()).join();
+      long upToId =
+          archive.remove(subject, removed + 1, toId, false, System.currentTimeMillis()).join();
       assertThat(upToId).isGreaterThan(removed);
       removed = upToId;
     }
@@ -323,7 +426,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void firstIdAtOrAfterIsThatOfAMessage() {
+  void searchByTimeEndsAfterTheLastOlderMessage() {
     Subject subject = new Subject("times");
     List<StoredMessage> written =
         List.of(
@@ -334,15 +437,14 @@ final class CassandraArchiveTest {
             message(subject, 50_000_000, 4_000, NEVER, 10));
     write(written);
 
-    assertThat(firstIdAtOrAfter(subject, 60_000_000, 0)).isEqualTo(3);
-    assertThat(firstIdAtOrAfter(subject, 60_000_000, 1_000)).isEqualTo(3);
+    assertThat(firstIdAtOrAfter(subject, 60_000_000, 0)).isEqualTo(1);
+    assertThat(firstIdAtOrAfter(subject, 60_000_000, 1_000)).isEqualTo(1);
     assertThat(firstIdAtOrAfter(subject, 60_000_000, 1_001)).isEqualTo(5);
     assertThat(firstIdAtOrAfter(subject, 60_000_000, 2_000)).isEqualTo(5);
-    assertThat(firstIdAtOrAfter(subject, 60_000_000, 2_500)).isEqualTo(2_000);
-    assertThat(firstIdAtOrAfter(subject, 60_000_000, 4_000)).isEqualTo(50_000_000);
-    assertThat(firstIdAtOrAfter(subject, 60_000_000, 4_001)).isEqualTo(60_000_001);
-    assertThat(firstIdAtOrAfter(subject, 40_000_000, 4_000)).as("none").isEqualTo(40_000_001);
-    assertThat(firstIdAtOrAfter(subject, 2, 0)).as("none").isEqualTo(3);
+    assertThat(firstIdAtOrAfter(subject, 60_000_000, 2_500)).isEqualTo(6);
+    assertThat(firstIdAtOrAfter(subject, 60_000_000, 4_000)).isEqualTo(2_001);
+    assertThat(firstIdAtOrAfter(subject, 60_000_000, 4_001)).isEqualTo(50_000_001);
+    assertThat(firstIdAtOrAfter(subject, 40_000_000, 4_001)).isEqualTo(2_001);
   }
 
   @Test
@@ -357,6 +459,7 @@ final class CassandraArchiveTest {
                 message(subject, 2, now, NEVER, 10),
                 message(subject, 3, now, now + 70L * 365 * 86_400_000, 10),
                 message(subject, 4, now, now + 200_000, 70_000)),
+            any -> 1,
             now)
         .join();
 
@@ -392,6 +495,7 @@ final class CassandraArchiveTest {
             List.of(
                 message(subject, 1, now - 10_000, now, 10),
                 message(subject, 2, now - 10_000, now + 60_000, 10)),
+            any -> 1,
             now)
         .join();
 
@@ -403,12 +507,12 @@ final class CassandraArchiveTest {
   void indexOutlivesShortLivesForTheLongest() throws InterruptedException {
     Subject subject = new Subject("lives");
     long now = System.currentTimeMillis();
-    StoredMessage lasting = message(subject, 2, now, NEVER, 10);
+    StoredMessage lasting = message(subject, 1_502, now, NEVER, 10);
     write(List.of(lasting));
     // Written by another broker, which does not know of the first write.
     try (CassandraArchive other = CassandraServer.connect(config)) {
       CassandraServer.awaitAnswer(other);
-      other.write(List.of(message(subject, 1, now, now + 1_000, 10)), now).join();
+      other.write(List.of(message(subject, 1_501, now, now + 1_000, 10)), any -> 1, now).join();
     }
 
     CompletableFuture<Void> past = new CompletableFuture<>();
@@ -416,9 +520,7 @@ final class CassandraArchiveTest {
 
     assertSame(read(subject, 1, 1_000_000_000, ALL), List.of(lasting), 1_000_000_000);
     assertSame(read(subject, 1, 2_000, ALL), List.of(lasting), 2_000);
-    Row index =
-        row("SELECT count(*) FROM %s.buckets WHERE subject='lives' AND epoch=0 AND bucket=0");
-    assertThat(index.getLong(0)).isEqualTo(1);
+    assertThat(count("buckets", "lives", "epoch = 0 AND bucket = 1")).isEqualTo(1);
   }
 
   @ParameterizedTest
@@ -467,7 +569,7 @@ final class CassandraArchiveTest {
     List<CompletableFuture<?>> all = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       Subject subject = new Subject("load.s" + i);
-      all.add(archive.write(messages(subject, 1, 3_000), 0));
+      all.add(archive.write(messages(subject, 1, 3_000), any -> 1, 0));
       for (int id = 1; id < 100; id++) {
         all.add(archive.message(subject, id));
       }
@@ -486,7 +588,7 @@ final class CassandraArchiveTest {
   }
 
   private static void write(List<StoredMessage> messages) {
-    archive.write(messages, System.currentTimeMillis()).join();
+    archive.write(messages, any -> 1, System.currentTimeMillis()).join();
   }
 
   private static @Nullable StoredMessage messageOrNull(Subject subject, long id) {
@@ -506,7 +608,7 @@ final class CassandraArchiveTest {
   }
 
   private static long firstIdAtOrAfter(Subject subject, long toId, long timeMillis) {
-    return archive.firstIdAtOrAfter(subject, toId, timeMillis).join();
+    return archive.firstIdAtOrAfter(subject, 1, toId, timeMillis).join();
   }
 
   private static Row row(String query) {

@@ -39,20 +39,21 @@ final class CassandraOutageTest {
   void silentServerFailsRequestsInTimeAndAnswersThemLater(CassandraServer server) {
     CassandraConfig config = server.config("silent", CassandraServer.LOGIN, TIMEOUT);
     try (CassandraArchive archive = server.archive(config)) {
-      archive.write(WRITTEN, 0).join();
+      archive.write(WRITTEN, subject -> 1, 0).join();
 
       server.pause();
       try {
-        assertFailsInTime(() -> archive.write(WRITTEN, 0), "a write of 3000 messages");
+        assertFailsInTime(
+            () -> archive.write(WRITTEN, subject -> 1, 0), "a write of 3000 messages");
         assertFailsInTime(() -> archive.message(ORDERS, 1), "a read of \"orders\"");
         assertFailsInTime(() -> archive.read(ORDERS, 1, 10, 1_000), "a read of \"orders\"");
-        assertFailsInTime(() -> archive.firstIdAtOrAfter(ORDERS, 10, 5), "a read of \"orders\"");
+        assertFailsInTime(() -> archive.firstIdAtOrAfter(ORDERS, 1, 10, 5), "a read of \"orders\"");
       } finally {
         server.resume();
       }
 
       CassandraServer.awaitAnswer(archive);
-      archive.write(MORE, 0).join();
+      archive.write(MORE, subject -> 1, 0).join();
       assertThat(archive.read(ORDERS, 1, 3_100, Integer.MAX_VALUE).join().messages())
           .hasSize(3_100);
     }
@@ -62,7 +63,7 @@ final class CassandraOutageTest {
   void serverThatIsDownIsFoundWhenItComesUpAndHasWhatItHad(CassandraServer server) {
     CassandraConfig config = server.config("down", CassandraServer.LOGIN, TIMEOUT);
     try (CassandraArchive before = server.archive(config)) {
-      before.write(WRITTEN, 0).join();
+      before.write(WRITTEN, subject -> 1, 0).join();
 
       server.stop();
       CassandraArchive during;
@@ -70,7 +71,7 @@ final class CassandraOutageTest {
         during = CassandraServer.connect(config);
         assertFailsInTime(() -> during.message(ORDERS, 1), "Cassandra at");
         assertFailsInTime(() -> before.message(ORDERS, 1), "Cassandra at");
-        assertFailsInTime(() -> before.write(MORE, 0), "Cassandra at");
+        assertFailsInTime(() -> before.write(MORE, subject -> 1, 0), "Cassandra at");
       } finally {
         server.start();
       }
@@ -78,7 +79,7 @@ final class CassandraOutageTest {
       try (during) {
         for (CassandraArchive archive : List.of(before, during)) {
           CassandraServer.awaitAnswer(archive);
-          archive.write(MORE, 0).join();
+          archive.write(MORE, subject -> 1, 0).join();
           assertThat(archive.read(ORDERS, 1, 3_100, Integer.MAX_VALUE).join().messages())
               .hasSize(3_100);
         }
@@ -104,7 +105,7 @@ final class CassandraOutageTest {
     try (CassandraArchive archive = CassandraServer.connect(config)) {
       try (LocalCassandra before = LocalCassandra.start(places.get(0))) {
         archive.create().join();
-        assertThat(archive.write(MORE, 0))
+        assertThat(archive.write(MORE, subject -> 1, 0))
             .as(before.contactPoint())
             .succeedsWithin(config.requestTimeout());
       }

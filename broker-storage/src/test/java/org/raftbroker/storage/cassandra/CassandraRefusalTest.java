@@ -177,7 +177,7 @@ final class CassandraRefusalTest {
     try {
       archives.stream().map(CassandraArchive::create).toList().forEach(CompletableFuture::join);
 
-      archives.get(0).write(messages(ORDERS, 1, 100), 0).join();
+      archives.get(0).write(messages(ORDERS, 1, 100), subject -> 1, 0).join();
 
       for (CassandraArchive archive : archives) {
         assertThat(archive.read(ORDERS, 1, 100, Integer.MAX_VALUE).join().messages()).hasSize(100);
@@ -193,7 +193,9 @@ final class CassandraRefusalTest {
     try (Scheduler scheduler = SystemScheduler.create("test", 1);
         CassandraArchive archive =
             CassandraArchive.connect(
-                server.config("mistyped", CassandraServer.LOGIN, TIMEOUT), scheduler)) {
+                server.config("mistyped", CassandraServer.LOGIN, TIMEOUT),
+                () -> CassandraServer.UNCLAIMED,
+                scheduler)) {
       await()
           .atMost(Duration.ofSeconds(60))
           .untilAsserted(

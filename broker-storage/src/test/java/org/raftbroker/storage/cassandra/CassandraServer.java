@@ -30,6 +30,9 @@ import org.raftbroker.tls.SelfSigned;
 final class CassandraServer implements AutoCloseable {
   static final Credentials LOGIN = new Credentials("cassandra", Password.of("cassandra"));
 
+  /** A cluster of one node, below feature level 3. */
+  static final KeyspaceOwner UNCLAIMED = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 1);
+
   /** Long enough for a busy machine, because these tests do not check its speed. */
   private static final Duration SLOW = Duration.ofSeconds(60);
 
@@ -86,7 +89,7 @@ final class CassandraServer implements AutoCloseable {
   }
 
   static CassandraArchive connect(CassandraConfig config) {
-    return CassandraArchive.connect(config, SystemScheduler.create("test", 1));
+    return CassandraArchive.connect(config, () -> UNCLAIMED, SystemScheduler.create("test", 1));
   }
 
   static void awaitAnswer(CassandraArchive archive) {

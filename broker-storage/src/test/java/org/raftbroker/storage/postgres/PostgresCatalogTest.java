@@ -18,6 +18,7 @@ import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveException;
@@ -26,6 +27,8 @@ import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.Password;
+import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.testservers.NeedsPostgres;
 
 @NeedsPostgres
@@ -39,6 +42,43 @@ final class PostgresCatalogTest {
   @AfterEach
   void close() {
     catalog.close();
+  }
+
+  @Test
+  void belongsToTheFirstArchiveThatClaimsIt() {
+    assertThat(catalog.isClaimedBy("ours")).isFalse();
+
+    catalog.claim("ours");
+
+    assertThat(catalog.isClaimedBy("ours")).isTrue();
+    assertThatThrownBy(() -> catalog.claim("theirs"))
+        .hasMessageContaining("belongs to archive ours");
+  }
+
+  @Test
+  void theScriptPreparesASchemaForAUserWithoutSchemaPrivileges() throws SQLException {
+    TestPostgres.sql("CREATE ROLE restricted LOGIN PASSWORD 'secret'");
+    Duration timeout = Duration.ofSeconds(30);
+    var restricted =
+        new PostgresConfig(
+            TestPostgres.url("raftbroker"),
+            "restricted",
+            Password.of("secret"),
+            "scripted",
+            timeout,
+            timeout);
+    try (PostgresCatalog scripted = new PostgresCatalog(restricted, "test", 1)) {
+      TestPostgres.sql(scripted.schema());
+
+      scripted.claim("ours");
+      scripted.raiseLevel(FeatureLevel.supported());
+      scripted.open(0, life(1), 0);
+
+      assertThat(scripted.check("ours")).allMatch(StorageCheck::passed);
+      TestPostgres.sql("REVOKE DELETE ON scripted.subjects FROM restricted");
+      assertThat(scripted.check("ours"))
+          .anyMatch(check -> check.detail().contains("lacks DELETE on subjects"));
+    }
   }
 
   @Test
@@ -59,6 +99,7 @@ final class PostgresCatalogTest {
             life(1),
             -1,
             42,
+            List.of(),
             List.of(orders),
             List.of(new ReservedRange(ORDERS, 7, 8)),
             17,
@@ -181,10 +222,12 @@ final class PostgresCatalogTest {
         .as("skipped once")
         .containsExactly(107L);
     assertThatThrownBy(
-            () -> catalog.record(new ArchiveStep(0, second, -1, 1, List.of(), List.of(), 0, NOW)))
+            () ->
+                catalog.record(
+                    new ArchiveStep(0, second, -1, 1, List.of(), List.of(), List.of(), 0, NOW)))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0");
-    catalog.record(new ArchiveStep(0, first, -1, 1, List.of(), List.of(), 0, NOW));
+    catalog.record(new ArchiveStep(0, first, -1, 1, List.of(), List.of(), List.of(), 0, NOW));
     assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(1);
   }
 
@@ -436,7 +479,8 @@ final class PostgresCatalogTest {
   }
 
   private Object record(long index, List<ArchivedSubject> subjects, ReservedRange... runs) {
-    catalog.record(new ArchiveStep(0, life(1), -1, index, subjects, List.of(runs), 0, NOW));
+    catalog.record(
+        new ArchiveStep(0, life(1), -1, index, List.of(), subjects, List.of(runs), 0, NOW));
     return index;
   }
 

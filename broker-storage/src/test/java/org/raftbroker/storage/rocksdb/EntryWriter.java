@@ -157,6 +157,7 @@ final class EntryWriter {
             backlog,
             archived,
             Changes.Kept.NONE,
+            Changes.Tier.NONE,
             null,
             GroupChanges.NONE,
             null));

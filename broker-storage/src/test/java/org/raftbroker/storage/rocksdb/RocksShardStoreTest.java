@@ -516,7 +516,7 @@ final class RocksShardStoreTest {
     for (int round = 0; round < 2; round++) {
       assertThat(ids(store.reader().read(ORDERS, 1, 1_000_000))).containsExactly(count + 1L);
       assertThat(store.reader().read(INVOICES, 1, 1_000_000)).isEmpty();
-      assertThat(store.reader().archivedId(ORDERS)).isEqualTo(count);
+      assertThat(store.reader().evictedId(ORDERS)).isEqualTo(count);
       assertThat(store.reader().head(INVOICES)).isEqualTo(count);
       assertThat(store.reader().archive().backlogMessages()).isEqualTo(1);
       assertThat(store.reader().backlog(-1, 1_000, 1_000_000))

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Layout;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -23,6 +24,9 @@ final class Cluster implements AutoCloseable {
   final List<SimulatedRaft> logs = new ArrayList<>();
   final Layout first;
 
+  /** Null with embedded storage. */
+  final @Nullable SimulatedTier tier;
+
   /** As in the cluster map. */
   int targetShards;
 
@@ -37,8 +41,9 @@ final class Cluster implements AutoCloseable {
   private final RocksStores stores;
 
   /** Opens the stores in an empty directory. */
-  Cluster(World world, Path directory) {
+  Cluster(World world, Path directory, boolean hasArchive) {
     this.world = world;
+    this.tier = hasArchive ? new SimulatedTier(world) : null;
     this.network = new Network(world);
     this.checker = new Checker(world);
     int shards = world.chance(0.3) ? 2 : 1;

@@ -8,6 +8,7 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -83,7 +84,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
             scheduler.fork("disk-reads", 2),
             node::millis,
             LEADERLESS_MILLIS,
-            null,
+            cluster.tier == null ? null : cluster.tier.forShards(),
             shard -> Node.IDS);
     int known = cluster.first.count();
     for (int shard = known; shard < node.replicas.size(); shard++) {
@@ -122,6 +123,8 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
     shards.watch(shard -> groups.startRepairs(shard.number()));
     shards.watch(shard -> retention.startRepairs(shard.number()));
     sweepers.start();
+    Optional.ofNullable(cluster.tier)
+        .ifPresent(tier -> shards.watch(shard -> tier.start(node, shard)));
     process.main.every(ofSeconds(1), ofSeconds(1), this::removeExpired);
     process.main.every(ofSeconds(1), ofSeconds(1), this::split);
   }

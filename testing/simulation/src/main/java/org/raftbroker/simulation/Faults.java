@@ -38,6 +38,11 @@ final class Faults {
             clients::pauseGroup)
         .filter(kind -> world.chance(0.5))
         .forEach(kinds::add);
+    if (cluster.tier != null) {
+      SimulatedArchive archive = cluster.tier.archive;
+      kinds.add(() -> archive.fail(aWhile()));
+      kinds.add(() -> archive.loseRows(aWhile()));
+    }
     if (world.chance(0.4)) {
       world.after(world.between(0, 8_000), this::split);
       world.after(world.between(8_000, 16_000), this::split);

@@ -31,6 +31,9 @@ final class Simulation {
   /** Of one kind, such as the timers that only shards other than the first have. */
   private static final int SPLIT_OBJECTS = 3;
 
+  /** Every fourth seed has an archive. */
+  private static final int SEEDS_PER_ARCHIVE = 4;
+
   /**
    * The result of a seed.
    *
@@ -53,7 +56,7 @@ final class Simulation {
     World world = new World(seed, trace);
     try (ErrorLog log = new ErrorLog();
         ScratchDirectory directory = new ScratchDirectory();
-        Cluster cluster = new Cluster(world, directory.path)) {
+        Cluster cluster = new Cluster(world, directory.path, seed % SEEDS_PER_ARCHIVE == 0)) {
       Throwable failure = null;
       try {
         new Simulation(cluster).run();
@@ -126,6 +129,13 @@ final class Simulation {
   }
 
   private void checkNoRowsAreLeft() {
+    if (clients.cleansUp && cluster.tier != null) {
+      var left =
+          cluster.tier.archive.subjects().stream()
+              .filter(name -> name.startsWith(Clients.CLEANED))
+              .toList();
+      Violation.unless(left.isEmpty(), "a finished subject stays in the archive", left);
+    }
     for (Node node : clients.cleansUp ? cluster.nodes : List.<Node>of()) {
       node.stores()
           .forEach(

@@ -78,7 +78,16 @@ final class World {
       nanos = next.nanos;
       next.task.run();
     }
-    nanos = endNanos;
+    nanos = Math.max(nanos, endNanos); // an event may have waited beyond the end
+  }
+
+  /** Runs events while a condition holds. An event may call it to wait for later ones. */
+  void runWhile(BooleanSupplier condition) {
+    while (condition.getAsBoolean()) {
+      Event next = events.remove();
+      nanos = next.nanos;
+      next.task.run();
+    }
   }
 
   /** Runs events until a condition holds, and returns false if it does not within the bound. */

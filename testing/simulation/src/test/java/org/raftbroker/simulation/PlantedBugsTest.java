@@ -99,6 +99,11 @@ final class PlantedBugsTest {
         "edits.counts(group).backlog -= state.backlog(cursor);",
         "",
         "work is not finished"),
+    A_LOST_ROW_COUNTS_AS_EXPIRED(
+        "broker-raft/src/main/java/org/raftbroker/raft/ArchiveReads",
+        "lost.isEmpty()",
+        "true",
+        "a message overtakes|a subscription has a gap"),
     CLOSED_WORKERS_STAY(DISPATCH + "Workers", "each.remove();", "", "memory is not freed");
 
     private final String source;

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.raftbroker.proto.BrokerGrpc;
@@ -79,8 +80,10 @@ class SharedStorageTest {
         archive:
           enabled: true
           interval: 50ms
+          localRetention: 0s
         cassandra:
           contactPoints: 127.0.0.1:%d
+          replicationFactor: 1
         postgres:
           url: jdbc:postgresql://127.0.0.1:%d/raftbroker
           username: raftbroker
@@ -121,9 +124,10 @@ class SharedStorageTest {
         .containsEntry("archived_id", 10_000L)
         .containsEntry("archived_messages", 10_000L);
     assertThat(rowsInCassandra(subject, 10_000)).isEqualTo(10_000);
+    awaitEvicted(nodes, subject);
     for (int n = 1; n <= nodes.size(); n++) {
       SubjectDescription description = describe(nodes.client(n), subject);
-      assertThat(description.getStoredMessages()).isZero();
+
       assertThat(description.getArchivedId()).isEqualTo(10_000);
       for (long id : new long[] {1, 5_000, 10_000}) {
         assertThat(fetch(nodes.client(n), subject, id)).isEqualTo("m" + id);
@@ -159,7 +163,7 @@ class SharedStorageTest {
   void groupsAndPatternsReadTheArchive() throws InterruptedException {
     NodeClient node = cluster().client(1);
     publishAll(node, "cold.a", 1, 5);
-    awaitAllArchived(cluster());
+    awaitEvicted(cluster(), "cold.a");
     Receiver.create(
         node, "archived", GroupSettings.newBuilder().addSubjects("cold.>").setMaxBatchSize(2));
 
@@ -190,6 +194,99 @@ class SharedStorageTest {
                 .getBody()
                 .toStringUtf8())
         .isEqualTo("m5");
+  }
+
+  /** Rows that Cassandra had lost used to pass as expired: groups dropped their jobs. */
+  @Test
+  void aGroupWaitsForLostMessagesUntilAnOperatorSkipsThem() throws Exception {
+    NodeClient node = cluster().client(1);
+    publishAll(node, "ledger", 1, 4);
+    awaitEvicted(cluster(), "ledger");
+    try (CqlSession session = session()) {
+      session.execute(
+          "DELETE FROM raftbroker.messages WHERE subject = 'ledger' AND bucket = 0 AND id IN (2, 3)");
+    }
+    Receiver.create(node, "ledger", GroupSettings.newBuilder().addSubjects("ledger"));
+
+    try (Receiver worker = new Receiver(node, "ledger", 1)) {
+      assertThat(worker.settle(node, worker.next(), Settlement.Action.ACK)).isEmpty();
+      assertThat(Refusal.of(() -> fetch(node, "ledger", 3)).reason()).isEqualTo("MESSAGE_LOST");
+      assertThat(Shell.succeeds(brokerctl(cluster(), "verify ledger"))).isFalse();
+      Awaitility.await()
+          .atMost(BOUND)
+          .until(
+              () ->
+                  Shell.succeeds(
+                      "grep -qE 'ledger +2 +3' <(" + brokerctl(cluster(), "storage check") + ")"));
+      assertThat(Shell.succeeds(brokerctl(cluster(), "cluster --check"))).isFalse();
+
+      assertThat(Shell.run(brokerctl(cluster(), "storage skip-lost --yes")))
+          .contains("skipped 2 lost messages");
+
+      assertThat(worker.next().getMessage().getId()).isEqualTo(4);
+    }
+    Awaitility.await()
+        .atMost(BOUND)
+        .until(() -> Shell.succeeds(brokerctl(cluster(), "storage check")));
+  }
+
+  @Test
+  void aRunningClusterEnablesTheDatabasesOneNodeAtATime(
+      @TempDir Path directory, TestReporter reporter) throws Exception {
+    try (LocalCluster nodes =
+            LocalCluster.start(new ClusterSpec(3, 2, ""), directory, directory.resolve("logs"));
+        Load load = Load.start(LoadPlan.mixed("enabled"), nodes.clients(), 3)) {
+      publishAll(nodes.client(1), "before", 1, 1_000);
+      for (int n = 1; n <= nodes.size(); n++) {
+        load.awaitAcknowledged(100, BOUND);
+        nodes.node(n).terminate();
+        nodes.node(n).awaitEnd(BOUND);
+        nodes.node(n).environment().putAll(databaseSettings("enabled"));
+        nodes.restart(n);
+        nodes.awaitWhole();
+      }
+
+      awaitEvicted(nodes, "before");
+
+      assertThat(fetch(nodes.client(2), "before", 1_000)).isEqualTo("m1000");
+      assertThat(load.givenUp()).isZero();
+      Ending.good(load, reporter);
+      assertThat(Shell.run(brokerctl(nodes, "storage check")))
+          .contains("keyspace enabled, version 3");
+    }
+  }
+
+  private static Map<String, String> databaseSettings(String name) {
+    return Map.of(
+        "BROKER_ARCHIVE_ENABLED",
+        "true",
+        "BROKER_ARCHIVE_LOCALRETENTION",
+        "0s",
+        "BROKER_CASSANDRA_CONTACTPOINTS",
+        "127.0.0.1:" + cassandra().port(),
+        "BROKER_CASSANDRA_KEYSPACE",
+        name,
+        "BROKER_CASSANDRA_REPLICATIONFACTOR",
+        "1",
+        "BROKER_POSTGRES_URL",
+        "jdbc:postgresql://127.0.0.1:" + postgres().port() + "/raftbroker",
+        "BROKER_POSTGRES_PASSWORD",
+        "raftbroker",
+        "BROKER_POSTGRES_SCHEMA",
+        name);
+  }
+
+  private static String brokerctl(LocalCluster nodes, String arguments) {
+    return "bin/brokerctl --server 127.0.0.1:" + nodes.node(1).place().grpcPort() + " " + arguments;
+  }
+
+  private static void awaitEvicted(LocalCluster nodes, String subject) {
+    Awaitility.await("no node has a message of " + subject)
+        .atMost(BOUND)
+        .until(
+            () ->
+                nodes.clients().stream()
+                    .allMatch(client -> describe(client, subject).getStoredMessages() == 0));
   }
 
   private static void update(NodeClient client, String subject, SubjectSettings.Builder settings) {
@@ -252,13 +349,16 @@ class SharedStorageTest {
     }
   }
 
+  private static CqlSession session() {
+    return CqlSession.builder()
+        .addContactPoint(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), cassandra().port()))
+        .withLocalDatacenter("datacenter1")
+        .build();
+  }
+
   private static long rowsInCassandra(String subject, long lastId) {
-    try (CqlSession session =
-        CqlSession.builder()
-            .addContactPoint(
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), cassandra().port()))
-            .withLocalDatacenter("datacenter1")
-            .build()) {
+    try (CqlSession session = session()) {
       long rows = 0;
       for (long bucket = 0; bucket <= lastId / 1_024; bucket++) {
         Row count =

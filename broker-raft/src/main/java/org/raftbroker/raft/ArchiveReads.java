@@ -1,0 +1,154 @@
+package org.raftbroker.raft;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.ArchiveQuery;
+import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.LostRange;
+import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.ShardReader;
+
+/**
+ * Reads a replica's evicted messages from the archive, and compares each response with the log's
+ * record. A message that the archive should have, but does not return, fails the read with {@link
+ * Reason#MESSAGE_LOST}. Any thread that may read the disk.
+ */
+final class ArchiveReads {
+  private final LocalReplica replica;
+  private final ShardReader reader;
+  private final ReplicatedShard.Shared shared;
+  private final AtomicReference<@Nullable LostRange> lastLoss = new AtomicReference<>();
+
+  ArchiveReads(LocalReplica replica, ShardReader reader, ReplicatedShard.Shared shared) {
+    this.replica = replica;
+    this.reader = reader;
+    this.shared = shared;
+  }
+
+  /** Returns the newest loss that a read has found since the last call; null if there is none. */
+  @Nullable LostRange takeLoss() {
+    return lastLoss.getAndSet(null);
+  }
+
+  /** Returns an evicted message; null if the ID has none. */
+  CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
+    ArchiveQuery query = ArchiveQuery.from(reader, subject, id, now());
+    if (query.expected().isEmpty() || query.fromId() > id) {
+      return completedFuture(null);
+    }
+    return SharedArchive.refusing(archive(subject).message(subject, id))
+        .thenCompose(
+            found ->
+                found != null || !query.expected().get(0).mustExistAt(now())
+                    ? completedFuture(found)
+                    : confirm(new LostRange(subject, id, id)).thenApply(removed -> null));
+  }
+
+  /**
+   * Reads from an evicted ID on. The result ends before the first lost message. It may have no
+   * messages; the caller then continues after it.
+   */
+  CompletableFuture<MessageRange> read(Subject subject, long fromId, int maxBytes) {
+    ArchiveQuery query = ArchiveQuery.from(reader, subject, fromId, now());
+    if (query.expected().isEmpty()) {
+      return completedFuture(new MessageRange(List.of(), query.toId()));
+    }
+    return SharedArchive.refusing(
+            archive(subject).read(subject, query.fromId(), query.toId(), maxBytes))
+        .thenCompose(response -> check(query, response));
+  }
+
+  private CompletableFuture<MessageRange> check(ArchiveQuery query, MessageRange response) {
+    List<LostRange> lost = query.lost(response, now());
+    if (lost.isEmpty()) {
+      return completedFuture(response);
+    }
+    LostRange first = lost.get(0);
+    MessageRange before =
+        new MessageRange(
+            response.messages().stream().takeWhile(found -> found.id() < first.fromId()).toList(),
+            first.fromId() - 1);
+    return before.messages().isEmpty()
+        ? confirm(first).thenApply(removed -> before)
+        : completedFuture(before);
+  }
+
+  /** Fails, unless the log has removed or skipped the first message and this replica was behind. */
+  private CompletableFuture<Void> confirm(LostRange lost) {
+    return replica
+        .readBarrier()
+        .thenCompose(
+            done -> replica.onDisk(lost.subject(), () -> mustExist(lost.subject(), lost.fromId())))
+        .thenAccept(
+            isLost -> {
+              if (isLost) {
+                lastLoss.set(lost);
+                throw new BrokerException(
+                    Reason.MESSAGE_LOST,
+                    "Cassandra does not return "
+                        + lost
+                        + ", and the nodes have no local copy; repair or restore the keyspace, or run \"brokerctl storage skip-lost\" to continue without what is lost");
+              }
+            });
+  }
+
+  private boolean mustExist(Subject subject, long id) {
+    EvictedRange range = reader.evictedRange(subject, id);
+    return range != null && range.mustExistAt(now()) && id >= reader.firstId(subject);
+  }
+
+  /**
+   * Returns the first evicted ID whose message was published at or after a time, or is lost and may
+   * have been; a higher ID than {@code evictedId} if there is none.
+   */
+  CompletableFuture<Long> firstIdAtOrAfter(Subject subject, long evictedId, long timeMillis) {
+    return SharedArchive.refusing(
+            archive(subject)
+                .firstIdAtOrAfter(subject, reader.firstId(subject), evictedId, timeMillis))
+        .thenCompose(id -> nextMessageId(subject, id, evictedId));
+  }
+
+  private CompletableFuture<Long> nextMessageId(Subject subject, long fromId, long evictedId) {
+    if (fromId > evictedId) {
+      return completedFuture(fromId);
+    }
+    return replica
+        .fromDisk(subject, () -> replica.readNow(subject, fromId, 1))
+        .thenApply(
+            read ->
+                Math.min(
+                    evictedId + 1,
+                    read.messages().isEmpty() ? Long.MAX_VALUE : read.messages().get(0).id()))
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.reasonOf(failure) == Reason.MESSAGE_LOST
+                    ? completedFuture(fromId)
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  private Archive archive(Subject subject) {
+    SharedArchive archive = shared.archive();
+    if (archive == null) {
+      throw new BrokerException(
+          Reason.ARCHIVE_UNAVAILABLE,
+          String.format(
+              "messages of \"%s\" are in an archive, but none is configured on this node"
+                  + " (archive.enabled)",
+              subject));
+    }
+    return archive.archive();
+  }
+
+  private long now() {
+    return shared.clockMillis().getAsLong();
+  }
+}

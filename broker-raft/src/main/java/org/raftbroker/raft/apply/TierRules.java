@@ -1,0 +1,108 @@
+package org.raftbroker.raft.apply;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.command.Command.Evict;
+import org.raftbroker.raft.command.Command.SkipLost;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.Changes.RemovedRange;
+import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * Decides what one entry changes in the log's record of the archive: which messages only the
+ * archive has, and which ones it has removed. All subjects must have a {@link SubjectState.Tier}.
+ */
+final class TierRules {
+  /** Most ranges that one command skips. Must not differ between replicas. */
+  private static final int MAX_SKIPPED_RANGES = 1_024;
+
+  private final ShardView view;
+  private final Map<Subject, SubjectState> subjects;
+  private final long nowMillis;
+  // The view lacks this entry's ranges, so only one command may change those of a subject.
+  private final Map<Subject, List<EvictedRange>> evicted = new LinkedHashMap<>();
+  private final List<RemovedRange> removed = new ArrayList<>();
+
+  /**
+   * @param subjects the states that the entry changes; these rules add to them
+   */
+  TierRules(ShardView view, Map<Subject, SubjectState> subjects, long nowMillis) {
+    this.view = view;
+    this.subjects = subjects;
+    this.nowMillis = nowMillis;
+  }
+
+  void evict(Evict evict, SubjectState state) {
+    Subject subject = evict.subject();
+    boolean isUnchecked = evict.fromId() <= state.uncheckedToId();
+    long lastId = isUnchecked ? state.uncheckedToId() : state.archivedId();
+    long nextId = isUnchecked ? state.uncheckedFromId() : state.removableId() + 1;
+    // A purge may have overtaken the command; any other mismatch is a repetition.
+    boolean continues =
+        evict.fromId() == nextId || (evict.fromId() < nextId && nextId == state.firstId());
+    if (!continues
+        || evict.toId() < nextId
+        || evict.toId() > lastId
+        || evicted.containsKey(subject)) {
+      return;
+    }
+    List<EvictedRange> ranges = new ArrayList<>();
+    view.evictedRanges(subject, nextId - 1, 1).stream()
+        .filter(previous -> previous.toId() == nextId - 1 && previous.mayExistAt(nowMillis))
+        .forEach(ranges::add);
+    evict.ranges().stream()
+        .filter(range -> range.toId() >= nextId && range.mayExistAt(nowMillis))
+        .forEach(
+            range ->
+                range.between(Math.max(nextId, range.fromId()), range.toId()).appendTo(ranges));
+    evicted.put(subject, ranges);
+    long expiresBy = ranges.stream().mapToLong(EvictedRange::expiresByMillis).max().orElse(0);
+    subjects.put(subject, state.evictedUpTo(evict.toId(), expiresBy));
+  }
+
+  /** Returns how many messages were skipped. */
+  long skip(SkipLost skip, SubjectState state) {
+    Subject subject = skip.subject();
+    long fromId = Math.max(skip.fromId(), state.firstId());
+    if (evicted.containsKey(subject)) {
+      return 0;
+    }
+    List<EvictedRange> parts = new ArrayList<>();
+    long skipped = 0;
+    for (EvictedRange range : view.evictedRanges(subject, fromId, MAX_SKIPPED_RANGES)) {
+      long from = Math.max(fromId, range.fromId());
+      long to = Math.min(skip.toId(), range.toId());
+      if (from <= to && range.mustExistAt(nowMillis)) {
+        parts.add(range.between(range.fromId(), from - 1));
+        parts.add(range.between(from, to).skipped());
+        parts.add(range.between(to + 1, range.toId()));
+        skipped += to - from + 1;
+      }
+    }
+    parts.removeIf(part -> part.toId() < part.fromId());
+    evicted.put(subject, parts);
+    subjects.put(subject, state);
+    return skipped;
+  }
+
+  /** Records that the archive has no messages up to an ID, or that they belong to another shard. */
+  void remove(Subject subject, SubjectState state, long toId) {
+    long fromId = state.archiveRemovedId() + 1;
+    if (toId >= fromId) {
+      subjects.put(subject, state.archiveRemovedUpTo(toId));
+      removed.add(new RemovedRange(subject, state.number(), fromId, toId, 0, 0));
+    }
+  }
+
+  /**
+   * @param removals whether each of these subjects has unreadable messages in the archive
+   */
+  Changes.Tier changes(Map<Subject, Boolean> removals) {
+    return new Changes.Tier(evicted, removals, removed);
+  }
+}

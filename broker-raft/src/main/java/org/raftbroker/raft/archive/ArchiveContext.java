@@ -1,0 +1,35 @@
+package org.raftbroker.raft.archive;
+
+import java.util.function.LongSupplier;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.Catalog;
+
+/**
+ * What the archivers of a node share.
+ *
+ * @param recover whether empty shards may start from what the catalog knows of them
+ * @param localBudgetBytes most bytes of messages that the node's disk should hold now
+ */
+public record ArchiveContext(
+    Archive archive,
+    Catalog catalog,
+    Ownership ownership,
+    ArchiveConfig config,
+    boolean recover,
+    LongSupplier localBudgetBytes,
+    LongSupplier clockMillis,
+    Waiter waiter,
+    ArchiveObserver observer) {
+  long nanoTime() {
+    return waiter.nanoTime();
+  }
+
+  Proposals proposals(ReplicatedShard shard) {
+    return new Proposals(shard, waiter);
+  }
+
+  long nowMillis() {
+    return clockMillis.getAsLong();
+  }
+}

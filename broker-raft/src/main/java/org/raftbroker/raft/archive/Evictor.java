@@ -1,0 +1,145 @@
+package org.raftbroker.raft.archive;
+
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command.Evict;
+import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.RetentionPlan;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * Frees the nodes' disks of archived messages, but only after it has read each of them back from
+ * the archive. It cycles over a shard's subjects and evicts the oldest messages of each:
+ *
+ * <ol>
+ *   <li>those older than the local retention that no group needs;
+ *   <li>while the shard exceeds its disk budget, also newer ones;
+ *   <li>if a whole pass of that was not enough, also those that a group needs.
+ * </ol>
+ *
+ * <p>An instance serves one period of leadership on one thread, which it blocks.
+ */
+final class Evictor {
+  private static final int SUBJECTS_PER_STEP = 1_000;
+
+  /** The pause after a pass is this many times the time that it spent looking for work. */
+  private static final int PAUSE_FACTOR = 30;
+
+  private final ReplicatedShard shard;
+  private final ShardReader reader;
+  private final ArchiveContext context;
+  private final Resynchronizer resynchronizer;
+
+  private @Nullable SubjectCursor subjects;
+  private long searchNanos;
+  private long nextPassNanos;
+
+  // The size of the shard's local messages: as the last pass found it, and as this one has so far.
+  private long localBytes;
+  private long countedBytes;
+  private int passesOverBudget;
+
+  Evictor(ReplicatedShard shard, ArchiveContext context, Resynchronizer resynchronizer) {
+    this.shard = shard;
+    this.reader = shard.reader();
+    this.context = context;
+    this.nextPassNanos = context.nanoTime();
+    this.resynchronizer = resynchronizer;
+  }
+
+  StepResult step() throws InterruptedException {
+    boolean isDue = subjects != null || context.nanoTime() - nextPassNanos >= 0;
+    if (!isDue
+        || context.archive().replicationShortfall() != null
+        || !resynchronizer.areRepairsDurable()) {
+      return StepResult.IDLE;
+    }
+    SubjectCursor cursor = subjects == null ? new SubjectCursor(reader) : subjects;
+    subjects = cursor;
+    LocalBatch batch = nextBatch(cursor);
+    if (resynchronizer.verify(batch) && resynchronizer.areRepairsDurable()) {
+      context
+          .proposals(shard)
+          .proposeAll(
+              batch.runs().stream()
+                  .map(
+                      run ->
+                          new Evict(
+                              run.subject(),
+                              run.fromId(),
+                              run.toId(),
+                              EvictedRange.of(run.messages())))
+                  .toList());
+      localBytes -= batch.bytes();
+    }
+    if (cursor.current() != null) {
+      return StepResult.MORE;
+    }
+    finishPass();
+    return StepResult.CAUGHT_UP;
+  }
+
+  private LocalBatch nextBatch(SubjectCursor cursor) {
+    LocalBatch batch = new LocalBatch(reader);
+    for (int i = 0; i < SUBJECTS_PER_STEP && !batch.isFull(); i++) {
+      long startNanos = context.nanoTime();
+      KnownSubject known = cursor.current();
+      if (known == null) {
+        break;
+      }
+      SubjectState state =
+          known.state().stored().messages() == 0 ? null : reader.subject(known.subject());
+      long fromId = state == null ? 1 : state.removableId() + 1;
+      long toId =
+          state == null ? 0 : lastEvictableId(known.subject(), state, localBytes - batch.bytes());
+      searchNanos += context.nanoTime() - startNanos;
+      if (fromId > toId || batch.add(known.subject(), fromId, toId) == toId) {
+        countedBytes += state == null ? 0 : remainingBytes(state, Math.max(fromId, toId + 1));
+        cursor.advance();
+      }
+    }
+    return batch;
+  }
+
+  /** Estimates the size of the messages from an ID on; the store may still have earlier ones. */
+  private static long remainingBytes(SubjectState state, long fromId) {
+    SubjectState.Stored stored = state.stored();
+    long messages = Math.min(stored.messages(), state.lastId() - fromId + 1);
+    return messages <= 0 ? 0 : stored.bytes() / stored.messages() * messages;
+  }
+
+  private long lastEvictableId(Subject subject, SubjectState state, long shardBytes) {
+    boolean isOverBudget = shardBytes > budgetBytes();
+    long id = state.archivedId();
+    if (!isOverBudget) {
+      long keptFromMillis = context.nowMillis() - context.config().localRetention().toMillis();
+      if (state.createdAtMillis() >= keptFromMillis || id <= state.removableId()) {
+        return 0;
+      }
+      if (state.head().millis() >= keptFromMillis) {
+        id = Math.min(id, reader.firstIdAtOrAfter(subject, keptFromMillis) - 1);
+      }
+    }
+    return isOverBudget && passesOverBudget > 1
+        ? id
+        : Math.min(id, RetentionPlan.settledId(subject, state, reader));
+  }
+
+  private long budgetBytes() {
+    return shard.diskFull() != null
+        ? 0
+        : context.localBudgetBytes().getAsLong() / shard.range().modulus();
+  }
+
+  private void finishPass() {
+    localBytes = countedBytes;
+    passesOverBudget = localBytes > budgetBytes() ? Math.min(2, passesOverBudget + 1) : 0;
+    nextPassNanos = context.nanoTime() + (passesOverBudget > 0 ? 1 : PAUSE_FACTOR) * searchNanos;
+    subjects = null;
+    countedBytes = 0;
+    searchNanos = 0;
+  }
+}

@@ -1,0 +1,109 @@
+package org.raftbroker.raft.archive;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ShardReader;
+
+/**
+ * Local copies of archived messages that one step compares with the archive: one run of IDs for
+ * each of several subjects, so that their reads can be concurrent.
+ */
+final class LocalBatch {
+  private static final int MAX_SUBJECTS = 64;
+  private static final int MAX_BYTES = 2 << 20;
+  private static final int FIRST_READ_BYTES = 1 << 10;
+
+  private final ShardReader reader;
+  private final List<Run> runs = new ArrayList<>();
+  private int bytes;
+
+  /** All local messages from one ID to another; the other IDs are reserved or have expired. */
+  record Run(Subject subject, long fromId, long toId, List<StoredMessage> messages) {}
+
+  LocalBatch(ShardReader reader) {
+    this.reader = reader;
+  }
+
+  boolean isFull() {
+    return runs.size() >= MAX_SUBJECTS || bytes >= MAX_BYTES;
+  }
+
+  List<Run> runs() {
+    return runs;
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  /**
+   * Adds the beginning of a range that is not empty.
+   *
+   * @return the last ID that was added; less than {@code toId} only if the batch is full
+   */
+  long add(Subject subject, long fromId, long toId) {
+    List<StoredMessage> messages = new ArrayList<>();
+    long nextId = fromId;
+    // The store cannot stop at an ID, so reads start small, and grow with the run.
+    for (int pageBytes = FIRST_READ_BYTES;
+        nextId <= toId && bytes < MAX_BYTES;
+        pageBytes = Math.min(2 * pageBytes, MAX_BYTES)) {
+      List<StoredMessage> page =
+          reader.stored(subject, nextId, Math.min(pageBytes, MAX_BYTES - bytes)).stream()
+              .takeWhile(message -> message.id() <= toId)
+              .toList();
+      messages.addAll(page);
+      bytes += size(page);
+      nextId = (page.isEmpty() ? toId : page.get(page.size() - 1).id()) + 1;
+    }
+    long lastId = nextId - 1;
+    runs.add(new Run(subject, fromId, lastId, messages));
+    return lastId;
+  }
+
+  /** Returns the unexpired messages that the archive lacks, or has with other content. Blocks. */
+  List<StoredMessage> missingFrom(Archive archive, long nowMillis) {
+    List<CompletableFuture<List<StoredMessage>>> comparisons =
+        runs.stream()
+            .map(
+                run ->
+                    run.messages.stream()
+                        .filter(message -> !message.isExpiredAt(nowMillis))
+                        .toList())
+            .filter(messages -> !messages.isEmpty())
+            .map(messages -> compare(archive, messages))
+            .toList();
+    return comparisons.stream()
+        .flatMap(missing -> ArchiveException.join(missing).stream())
+        .toList();
+  }
+
+  private static CompletableFuture<List<StoredMessage>> compare(
+      Archive archive, List<StoredMessage> local) {
+    StoredMessage first = local.get(0);
+    // The archive may still have messages that have just expired here.
+    int maxBytes = size(local) + MAX_BYTES;
+    return archive
+        .readIntact(first.subject(), first.id(), local.get(local.size() - 1).id(), maxBytes)
+        .thenApply(
+            read -> {
+              Map<Long, byte[]> frames = new HashMap<>();
+              read.messages().forEach(message -> frames.put(message.id(), message.frame()));
+              return local.stream()
+                  .filter(message -> !Arrays.equals(message.frame(), frames.get(message.id())))
+                  .toList();
+            });
+  }
+
+  static int size(List<StoredMessage> messages) {
+    return messages.stream().mapToInt(message -> message.frame().length).sum();
+  }
+}

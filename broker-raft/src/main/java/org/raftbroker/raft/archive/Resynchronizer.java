@@ -1,0 +1,384 @@
+package org.raftbroker.raft.archive;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command.Evict;
+import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.Archive.Durability;
+import org.raftbroker.storage.Archive.Receipt;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ArchiveQuery;
+import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.LostRange;
+import org.raftbroker.storage.MessageRange;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SubjectState;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects that the archive is behind a shard's log, and refills it from the local copies. The same
+ * walk fills a new archive, and finds evicted messages that are lost.
+ *
+ * <p>The archive stores a checkpoint, which is written with each step of the {@link ShardArchiver}.
+ * If the checkpoint is missing or older than the log's archived index, the walk compares all local
+ * copies and then all evicted ranges. The checkpoint returns only after a walk that has left
+ * nothing missing, so another leader starts again instead of forgetting a loss.
+ *
+ * <p>An instance serves one period of leadership on one thread, which it blocks.
+ */
+final class Resynchronizer {
+  private static final Logger log = LoggerFactory.getLogger(Resynchronizer.class);
+
+  private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final int MAX_LOST_RANGES = 1_000;
+  private static final int SUBJECTS_PER_STEP = 1_000;
+  private static final int CONCURRENT_READS = 16;
+  private static final int READ_BYTES = 512 * 1024;
+
+  private enum Phase {
+    IN_SYNC,
+    LOCAL_COPIES,
+    EVICTED_RANGES,
+    /** The walk is over, but its writes are not durable yet, or messages are lost. */
+    CONFIRMING
+  }
+
+  private final ReplicatedShard shard;
+  private final ShardReader reader;
+  private final ArchiveContext context;
+  private final Archive archive;
+
+  private Phase phase = Phase.IN_SYNC;
+  private SubjectCursor subjects;
+  private long nextId;
+  // Read, but not compared yet because the archive failed.
+  private @Nullable LocalBatch pending;
+  // The subjects whose evicted ranges are being read, each with its next ID.
+  private final Map<Subject, Long> reading = new LinkedHashMap<>();
+  private final List<LostRange> lost = new ArrayList<>();
+  private long unlistedLostMessages;
+  private long verifiedBytes;
+  private long copiedBytes;
+
+  private long nextCheckNanos;
+  private long writtenIndex = -1;
+  // One message that the archive has acknowledged, because a checkpoint survives a truncated table.
+  private @Nullable MessageId sample;
+  // The oldest and the newest repair that may not be durable yet.
+  private @Nullable Receipt firstRepair;
+  private @Nullable Receipt lastRepair;
+
+  private record MessageId(Subject subject, long id) {}
+
+  Resynchronizer(ReplicatedShard shard, ArchiveContext context) {
+    this.shard = shard;
+    this.reader = shard.reader();
+    this.context = context;
+    this.nextCheckNanos = context.nanoTime();
+    this.archive = context.archive();
+    this.subjects = new SubjectCursor(reader);
+  }
+
+  ArchiveStatus status() {
+    boolean isWalking = phase != Phase.IN_SYNC && (phase != Phase.CONFIRMING || lost.isEmpty());
+    return new ArchiveStatus(
+        shard.number(),
+        isWalking ? new ArchiveStatus.Progress(verifiedBytes, copiedBytes) : null,
+        lost,
+        unlistedLostMessages + lost.stream().mapToLong(LostRange::messages).sum());
+  }
+
+  /** Starts a walk if the archive is behind. Call it before a new checkpoint hides that. */
+  void check() {
+    if (phase != Phase.IN_SYNC) {
+      return;
+    }
+    ArchiveState state = reader.archive();
+    OptionalLong checkpoint =
+        ArchiveException.join(archive.checkpoint(shard.number(), state.incarnation()));
+    if (checkpoint.isEmpty() || checkpoint.getAsLong() < state.archivedIndex() || lacksSample()) {
+      start();
+    }
+    nextCheckNanos = context.nanoTime() + CHECK_NANOS;
+  }
+
+  private boolean lacksSample() {
+    MessageId expected = sample;
+    return expected != null
+        && reader.split().range().contains(expected.subject)
+        && ArchiveException.join(archive.readIntact(expected.subject, expected.id, expected.id, 1))
+            .messages()
+            .isEmpty()
+        && isLive(reader.message(expected.subject, expected.id));
+  }
+
+  private boolean isLive(@Nullable StoredMessage local) {
+    return local != null && !local.isExpiredAt(context.nowMillis());
+  }
+
+  /** Records that the archiver has written the backlog up to a log index. */
+  void onWritten(long upToIndex, List<StoredMessage> messages) {
+    writtenIndex = Math.max(writtenIndex, upToIndex);
+    if (!messages.isEmpty()) {
+      sample = new MessageId(messages.get(0).subject(), messages.get(0).id());
+    }
+    if (phase == Phase.IN_SYNC) {
+      setCheckpoint(OptionalLong.of(writtenIndex));
+    }
+  }
+
+  private void setCheckpoint(OptionalLong logIndex) {
+    ArchiveException.join(
+        archive.setCheckpoint(shard.number(), reader.archive().incarnation(), logIndex));
+  }
+
+  private void start() {
+    setCheckpoint(OptionalLong.empty());
+    log.atInfo().addKeyValue("shard", shard.number()).log("resynchronizing the archive");
+    begin(Phase.LOCAL_COPIES);
+    sample = null;
+    firstRepair = null;
+    verifiedBytes = 0;
+    copiedBytes = 0;
+  }
+
+  private void begin(Phase next) {
+    phase = next;
+    subjects = new SubjectCursor(reader);
+    nextId = 1;
+    pending = null;
+    if (next == Phase.EVICTED_RANGES) {
+      reading.clear();
+      lost.clear();
+      unlistedLostMessages = 0;
+    }
+  }
+
+  /**
+   * Compares local copies with the archive, and rewrites what it lacks.
+   *
+   * @return whether the archive had all of them
+   */
+  boolean verify(LocalBatch batch) {
+    // Before the first IDs are read, so that the deletion of a later purge overrides the repair.
+    long nowMillis = context.nowMillis();
+    List<StoredMessage> missing =
+        batch.missingFrom(archive, nowMillis).stream()
+            .filter(message -> message.id() >= reader.firstId(message.subject()))
+            .toList();
+    if (missing.isEmpty()) {
+      return true;
+    }
+    if (phase == Phase.IN_SYNC || phase == Phase.CONFIRMING) {
+      start(); // the archive probably lacks more
+    }
+    lastRepair =
+        ArchiveException.join(
+            archive.rewrite(missing, ShardArchiver.startIds(reader, missing), nowMillis));
+    firstRepair = Objects.requireNonNullElse(firstRepair, lastRepair);
+    copiedBytes += LocalBatch.size(missing);
+    return false;
+  }
+
+  /**
+   * Returns whether all that the archive returns now is durable, including a predecessor's repairs.
+   */
+  boolean areRepairsDurable() {
+    if (lastRepair == null || archive.durability(lastRepair) == Durability.LOST) {
+      lastRepair =
+          ArchiveException.join(archive.write(List.of(), subject -> 1, context.nowMillis()));
+    }
+    return archive.durability(lastRepair) == Durability.DURABLE;
+  }
+
+  StepResult step() throws InterruptedException {
+    return switch (phase) {
+      case IN_SYNC -> {
+        if (context.nanoTime() - nextCheckNanos >= 0) {
+          check();
+        }
+        yield phase == Phase.IN_SYNC ? StepResult.IDLE : StepResult.MORE;
+      }
+      case LOCAL_COPIES -> compareLocalCopies();
+      case EVICTED_RANGES -> compareEvictedRanges();
+      case CONFIRMING -> confirm();
+    };
+  }
+
+  private StepResult compareLocalCopies() {
+    if (pending == null) {
+      pending = nextBatch();
+    }
+    var unused = verify(pending);
+    verifiedBytes += pending.bytes();
+    pending = null;
+    if (subjects.current() == null) {
+      begin(Phase.EVICTED_RANGES);
+    }
+    return StepResult.MORE;
+  }
+
+  private LocalBatch nextBatch() {
+    LocalBatch batch = new LocalBatch(reader);
+    for (int i = 0; i < SUBJECTS_PER_STEP && !batch.isFull(); i++) {
+      KnownSubject known = subjects.current();
+      if (known == null) {
+        break;
+      }
+      SubjectState state = known.state();
+      long fromId = Math.max(nextId, state.removableId() + 1);
+      long toId = state.stored().messages() == 0 ? 0 : state.lastId();
+      nextId = fromId <= toId ? batch.add(known.subject(), fromId, toId) + 1 : fromId;
+      if (nextId > toId) {
+        subjects.advance();
+        nextId = 1;
+      }
+    }
+    return batch;
+  }
+
+  private StepResult compareEvictedRanges() throws InterruptedException {
+    for (int i = 0; i < SUBJECTS_PER_STEP && reading.size() < CONCURRENT_READS; i++) {
+      KnownSubject known = subjects.current();
+      if (known == null) {
+        break;
+      }
+      if (known.state().firstId() <= known.state().evictedId()) {
+        reading.put(known.subject(), known.state().firstId());
+      }
+      subjects.advance();
+    }
+    long nowMillis = context.nowMillis();
+    Map<ArchiveQuery, CompletableFuture<MessageRange>> reads = new LinkedHashMap<>();
+    reading.forEach(
+        (subject, id) -> {
+          ArchiveQuery query =
+              ArchiveQuery.from(reader, subject, Math.max(id, reader.firstId(subject)), nowMillis);
+          reads.put(query, read(query));
+        });
+    List<Evict> records = new ArrayList<>();
+    Map<ArchiveQuery, MessageRange> responses = new LinkedHashMap<>();
+    reads.forEach((query, read) -> responses.put(query, ArchiveException.join(read)));
+    responses.forEach(
+        (query, response) -> {
+          SubjectState state = reader.subject(query.subject());
+          if (state != null && state.isUnchecked(query.fromId())) {
+            records.add(record(query, response));
+          }
+        });
+    context.proposals(shard).proposeAll(records);
+    responses.forEach(this::continueAfter);
+    if (reading.isEmpty() && subjects.current() == null) {
+      begin(Phase.CONFIRMING);
+    }
+    return StepResult.MORE;
+  }
+
+  private CompletableFuture<MessageRange> read(ArchiveQuery query) {
+    return query.expected().isEmpty()
+        ? CompletableFuture.completedFuture(new MessageRange(List.of(), query.toId()))
+        : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
+  }
+
+  /**
+   * Returns the command that records what the archive has of unchecked IDs. A gap may be expired or
+   * lost, so it stays readable in case a repair brings it back.
+   */
+  private static Evict record(ArchiveQuery query, MessageRange response) {
+    List<EvictedRange> ranges = new ArrayList<>();
+    long id = query.fromId();
+    for (StoredMessage message : response.messages()) {
+      if (MessageFrame.previousId(message.frame()) >= id) {
+        EvictedRange.unknown(id, message.id() - 1).appendTo(ranges);
+      }
+      EvictedRange.of(message).appendTo(ranges);
+      id = message.id() + 1;
+    }
+    if (id <= response.completeTo()) {
+      EvictedRange.unknown(id, response.completeTo()).appendTo(ranges);
+    }
+    return new Evict(query.subject(), query.fromId(), response.completeTo(), ranges);
+  }
+
+  private void continueAfter(ArchiveQuery query, MessageRange response) {
+    verifiedBytes += LocalBatch.size(response.messages());
+    for (LostRange range : query.lost(response, context.nowMillis())) {
+      if (lost.size() < MAX_LOST_RANGES) {
+        lost.add(range);
+      } else {
+        unlistedLostMessages += range.messages();
+      }
+    }
+    if (response.completeTo() < reader.evictedId(query.subject())) {
+      reading.put(query.subject(), response.completeTo() + 1);
+    } else {
+      reading.remove(query.subject());
+    }
+  }
+
+  private StepResult confirm() {
+    Durability repairs = firstRepair == null ? Durability.DURABLE : archive.durability(firstRepair);
+    if (repairs == Durability.LOST) {
+      start();
+      return StepResult.MORE;
+    }
+    if ((firstRepair != null && !areRepairsDurable()) || !isNothingLost()) {
+      return StepResult.IDLE;
+    }
+    if (unlistedLostMessages > 0) {
+      begin(Phase.EVICTED_RANGES);
+      return StepResult.MORE;
+    }
+    setCheckpoint(OptionalLong.of(Math.max(writtenIndex, reader.archive().archivedIndex())));
+    phase = Phase.IN_SYNC;
+    log.atInfo()
+        .addKeyValue("shard", shard.number())
+        .addKeyValue("verifiedBytes", verifiedBytes)
+        .addKeyValue("copiedBytes", copiedBytes)
+        .log("archive is in sync");
+    return StepResult.IDLE;
+  }
+
+  /** Drops the losses that were repaired, purged or skipped, and returns whether none is left. */
+  private boolean isNothingLost() {
+    if (!lost.isEmpty() && context.nanoTime() - nextCheckNanos >= 0) {
+      List<LostRange> left = lost.stream().map(this::stillLost).flatMap(Optional::stream).toList();
+      lost.clear();
+      lost.addAll(left);
+      nextCheckNanos = context.nanoTime() + CHECK_NANOS;
+    }
+    return lost.isEmpty();
+  }
+
+  /** Returns the part of a range from its first message that is still lost. */
+  private Optional<LostRange> stillLost(LostRange range) {
+    Subject subject = range.subject();
+    long id = Math.max(range.fromId(), reader.firstId(subject));
+    while (id <= Math.min(range.toId(), reader.evictedId(subject))) {
+      ArchiveQuery query =
+          ArchiveQuery.from(reader, subject, id, context.nowMillis()).upTo(range.toId());
+      MessageRange response = ArchiveException.join(read(query));
+      List<LostRange> found = query.lost(response, context.nowMillis());
+      if (!found.isEmpty()) {
+        return Optional.of(new LostRange(subject, found.get(0).fromId(), range.toId()));
+      }
+      id = response.completeTo() + 1;
+    }
+    return Optional.empty();
+  }
+}

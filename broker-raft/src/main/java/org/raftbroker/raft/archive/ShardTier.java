@@ -1,0 +1,224 @@
+package org.raftbroker.raft.archive;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.archive.Proposals.NotProposedException;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.LostRange;
+import org.raftbroker.storage.StoreException;
+import org.raftbroker.time.BackgroundTask;
+import org.raftbroker.time.BackgroundTasks;
+
+/**
+ * Runs the archive tasks of one shard in turn, while this node leads it: copying, resynchronization
+ * and eviction. Each has its own backoff, so a failing database holds up only the tasks that need
+ * it. One thread calls {@link #step}; any thread may read the status.
+ */
+public final class ShardTier {
+  /** How long it takes to notice new work, or new leadership. */
+  private static final long POLL_MILLIS = 200;
+
+  private static final long MAX_RETRY_MILLIS = 10_000;
+
+  /** Long, because the first step after a recovery reads the whole catalog. */
+  private static final Duration STEP_TIMEOUT = Duration.ofMinutes(30);
+
+  /** How long a loss is reported after a read has found it; a waiting group repeats its read. */
+  private static final long READ_LOSS_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private final ReplicatedShard shard;
+  private final ArchiveContext context;
+  private final List<Task> tasks;
+
+  private @Nullable Term term;
+  private @Nullable LostRange readLoss;
+  private long readLossNanos;
+  private long nextRequestNanos;
+  private volatile ArchiveStatus status;
+
+  /** What a leader remembers; it is dropped after an election or a split. */
+  private record Term(
+      long number,
+      HashRange range,
+      ShardArchiver archiver,
+      Resynchronizer resynchronizer,
+      Evictor evictor) {}
+
+  private interface Step {
+    StepResult run() throws InterruptedException;
+  }
+
+  public ShardTier(ReplicatedShard shard, ArchiveContext context, BackgroundTasks registry) {
+    this.shard = shard;
+    this.context = context;
+    this.nextRequestNanos = context.nanoTime();
+    this.status = new ArchiveStatus(shard.number(), null, List.of(), 0);
+    this.tasks =
+        List.of(
+            new Task(registry, "archive", "is not archived", this::archive),
+            new Task(
+                registry,
+                "archive-resync",
+                "cannot be compared with the archive",
+                this::resynchronize),
+            new Task(registry, "eviction", "cannot evict local copies", this::evict));
+  }
+
+  /** Runs the tasks that are due, and returns the nanoseconds until the next one is. */
+  public long step() {
+    long waitNanos = Long.MAX_VALUE;
+    for (Task task : tasks) {
+      if (context.nanoTime() - task.dueNanos >= 0 && !Thread.currentThread().isInterrupted()) {
+        task.monitor.run(task::run);
+      }
+      waitNanos = Math.min(waitNanos, task.dueNanos - context.nanoTime());
+    }
+    updateStatus();
+    return waitNanos;
+  }
+
+  private StepResult archive() throws InterruptedException {
+    Term leading = currentTerm();
+    return leading == null ? StepResult.IDLE : leading.archiver.step();
+  }
+
+  private StepResult resynchronize() throws InterruptedException {
+    LostRange found = shard.takeLoss();
+    if (found != null) {
+      readLoss = found;
+      readLossNanos = context.nanoTime();
+      requestResynchronization();
+    }
+    Term leading = currentTerm();
+    return leading == null || !isTiered() ? StepResult.IDLE : leading.resynchronizer.step();
+  }
+
+  /** Works on any node, because the leader watches the checkpoint. */
+  private void requestResynchronization() {
+    if (context.nanoTime() - nextRequestNanos >= 0) {
+      ArchiveException.join(
+          context
+              .archive()
+              .setCheckpoint(
+                  shard.number(), shard.reader().archive().incarnation(), OptionalLong.empty()));
+      nextRequestNanos = context.nanoTime() + READ_LOSS_NANOS;
+    }
+  }
+
+  private StepResult evict() throws InterruptedException {
+    Term leading = currentTerm();
+    return leading == null || !isTiered() ? StepResult.IDLE : leading.evictor.step();
+  }
+
+  private boolean isTiered() {
+    return shard.reader().archive().isTiered(shard.reader().level());
+  }
+
+  private @Nullable Term currentTerm() {
+    OptionalLong number = shard.leadingTerm();
+    if (number.isEmpty()) {
+      term = null;
+      return null;
+    }
+    HashRange range = shard.reader().split().range();
+    if (term == null || term.number != number.getAsLong() || !term.range.equals(range)) {
+      Resynchronizer resynchronizer = new Resynchronizer(shard, context);
+      term =
+          new Term(
+              number.getAsLong(),
+              range,
+              new ShardArchiver(shard, context, resynchronizer),
+              resynchronizer,
+              new Evictor(shard, context, resynchronizer));
+    }
+    return term;
+  }
+
+  private void updateStatus() {
+    ArchiveStatus walked =
+        term == null
+            ? new ArchiveStatus(shard.number(), null, List.of(), 0)
+            : term.resynchronizer.status();
+    if (context.nanoTime() - readLossNanos > READ_LOSS_NANOS) {
+      readLoss = null;
+    }
+    status =
+        readLoss == null || walked.lostMessages() > 0
+            ? walked
+            : new ArchiveStatus(
+                shard.number(), walked.resync(), List.of(readLoss), readLoss.messages());
+  }
+
+  public ArchiveStatus status() {
+    return status;
+  }
+
+  /** Returns what an operator must know about the shard; empty if all is well. */
+  public List<String> problems() {
+    List<String> problems = new ArrayList<>();
+    tasks.stream()
+        .map(task -> task.problem)
+        .filter(Objects::nonNull)
+        .findFirst()
+        .ifPresent(problems::add);
+    long lost = status.lostMessages();
+    if (lost > 0) {
+      problems.add(
+          "shard %s has %s archived messages that Cassandra does not return; see \"brokerctl storage check\""
+              .formatted(shard.number(), lost));
+    }
+    return problems;
+  }
+
+  private final class Task {
+    final BackgroundTask monitor;
+    private final String failure;
+    private final Step step;
+    private long retryMillis = POLL_MILLIS;
+    long dueNanos = context.nanoTime();
+    volatile @Nullable String problem;
+
+    Task(BackgroundTasks registry, String name, String failure, Step step) {
+      this.monitor = registry.register(name, shard.number()).withTimeout(STEP_TIMEOUT);
+      this.failure = failure;
+      this.step = step;
+    }
+
+    void run() throws InterruptedException {
+      long intervalMillis = context.config().interval().toMillis();
+      long waitMillis = POLL_MILLIS;
+      try {
+        waitMillis =
+            switch (step.run()) {
+              case MORE -> 0;
+              case CAUGHT_UP -> intervalMillis;
+              case IDLE -> Math.min(POLL_MILLIS, intervalMillis);
+            };
+        retryMillis = POLL_MILLIS;
+        problem = null; // solved, or now the problem of another leader
+      } catch (NotProposedException | StoreException | BrokerException e) {
+        throw e; // no backoff: leadership is moving, or the replica is out of service
+      } catch (RuntimeException e) {
+        context.observer().onArchiveFailure(shard.number());
+        String cause =
+            e instanceof ArchiveException
+                ? e.getMessage()
+                : "internal error; the log of this node has the cause";
+        problem = "shard " + shard.number() + " " + failure + ": " + cause;
+        retryMillis = Math.min(MAX_RETRY_MILLIS, 2 * retryMillis);
+        waitMillis = retryMillis;
+        throw e;
+      } finally {
+        dueNanos = context.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMillis);
+      }
+    }
+  }
+}

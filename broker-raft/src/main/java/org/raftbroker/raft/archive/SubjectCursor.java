@@ -1,0 +1,32 @@
+package org.raftbroker.raft.archive;
+
+import java.util.ArrayDeque;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+
+/** A position among a shard's subjects in name order. It reads one page at a time. */
+final class SubjectCursor {
+  private static final int PAGE_SUBJECTS = 1_000;
+
+  private final ShardReader reader;
+  private final Queue<KnownSubject> page = new ArrayDeque<>();
+  private String lastName = "";
+
+  SubjectCursor(ShardReader reader) {
+    this.reader = reader;
+  }
+
+  /** Returns the current subject, whose state may be outdated; null after the last one. */
+  @Nullable KnownSubject current() {
+    if (page.isEmpty()) {
+      page.addAll(reader.subjects("", lastName, PAGE_SUBJECTS));
+    }
+    return page.peek();
+  }
+
+  void advance() {
+    lastName = page.remove().subject().name();
+  }
+}

@@ -1,0 +1,103 @@
+package org.raftbroker.server;
+
+import java.util.concurrent.TimeUnit;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.raft.archive.Ownership;
+import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.placement.ClusterMember;
+import org.raftbroker.raft.placement.Levels;
+import org.raftbroker.server.cluster.CurrentMap;
+import org.raftbroker.server.cluster.MapEditor;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.Catalog;
+import org.raftbroker.storage.cassandra.CassandraArchive;
+import org.raftbroker.storage.cassandra.KeyspaceOwner;
+import org.raftbroker.storage.cassandra.KeyspaceOwner.Claim;
+
+/**
+ * Records one archive ID in the keyspace, then in the catalog, and last in the cluster map. Each
+ * step may be repeated by any node. The ID is that of the cluster which first claimed the
+ * databases; a recovery takes it over from the catalog.
+ *
+ * @param recover whether the cluster may continue the archive of an earlier one
+ */
+record ArchiveOwnership(
+    MapEditor editor, CassandraArchive archive, Catalog catalog, boolean recover)
+    implements Ownership {
+  private static final long CHANGE_SECONDS = 15;
+
+  /** Returns what the keyspace must say about its owner. */
+  static KeyspaceOwner expectedOwner(CurrentMap current) {
+    ClusterMap map = current.map();
+    int localCopies = Math.min(map.replicas(), map.members().size());
+    if (!map.archiveId().isEmpty()) {
+      return new KeyspaceOwner(map.archiveId(), Claim.RECORDED, localCopies);
+    }
+    // A new cluster has not reached the level of release 1.1 either, but is about to claim.
+    Levels levels = map.levels();
+    boolean isFromEarlierRelease =
+        current.isKnown()
+            && levels.level() < FeatureLevel.ISOLATION
+            && (levels.level() > FeatureLevel.FIRST || levels.target() < FeatureLevel.ISOLATION);
+    return new KeyspaceOwner(
+        map.id(), isFromEarlierRelease ? Claim.OPTIONAL : Claim.PENDING, localCopies);
+  }
+
+  @Override
+  public String archiveId() {
+    return editor.current().map().archiveId();
+  }
+
+  @Override
+  public boolean isEnabledEverywhere() {
+    return editor.current().isKnown()
+        && editor.current().map().members().values().stream().allMatch(ClusterMember::hasArchive);
+  }
+
+  @Override
+  public boolean claim(boolean isNew) {
+    ClusterMap map = editor.current().map();
+    if (!editor.current().isKnown() || map.id().isEmpty()) {
+      return false;
+    }
+    if (map.levels().target() < FeatureLevel.ISOLATION) { // a node of release 1.1 has founded it
+      ArchiveException.join(isNew ? archive.create() : archive.refresh());
+    } else if (map.archiveId().isEmpty()) {
+      record(claimDatabases(map.id(), isNew));
+    }
+    return true;
+  }
+
+  private String claimDatabases(String clusterId, boolean isNew) {
+    String inCatalog = recover ? catalog.archiveId() : "";
+    String archiveId = inCatalog.isEmpty() ? clusterId : inCatalog;
+    if (catalog.isClaimedBy(archiveId)) {
+      ArchiveException.join(archive.requireOwner(archiveId));
+      return archiveId;
+    }
+    // Asks again, because another shard's leader may have claimed and opened it meanwhile.
+    if (isNew && catalog.shard(0).isPresent() && !catalog.isClaimedBy(archiveId)) {
+      throw new ArchiveException(
+          "the catalog has subjects of another cluster; set another postgres.schema");
+    }
+    if (isNew) {
+      ArchiveException.join(archive.create());
+    }
+    ArchiveException.join(archive.claim(archiveId, isNew));
+    catalog.claim(archiveId);
+    return archiveId;
+  }
+
+  private void record(String archiveId) {
+    ArchiveException.join(
+        editor
+            .change(map -> map.withArchiveId(archiveId))
+            .orTimeout(CHANGE_SECONDS, TimeUnit.SECONDS)
+            .exceptionally(
+                failure -> {
+                  throw new ArchiveException(
+                      "the cluster map cannot record the archive ID now", failure);
+                }));
+    ArchiveException.join(archive.refresh());
+  }
+}

@@ -1,0 +1,85 @@
+package org.raftbroker.storage;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+
+/**
+ * One read of evicted messages: which IDs to request from the archive, and which of them the
+ * response must contain.
+ *
+ * @param expected what the log knows about these IDs; empty if the archive need not be read
+ */
+public record ArchiveQuery(Subject subject, long fromId, long toId, List<EvictedRange> expected) {
+  private static final int MAX_RANGES = 256;
+
+  public ArchiveQuery {
+    expected = List.copyOf(expected);
+  }
+
+  /**
+   * Plans a read from an ID that is evicted. No message is between that ID and the query's first
+   * one. May touch the disk.
+   */
+  public static ArchiveQuery from(
+      ShardReader reader, Subject subject, long fromId, long nowMillis) {
+    // The state first: the ranges are complete for it, even if an entry is applied in between.
+    SubjectState state = reader.subject(subject);
+    if (state == null || fromId > state.evictedId()) {
+      return new ArchiveQuery(subject, fromId, fromId, List.of());
+    }
+    if (state.isUnchecked(fromId)) {
+      long toId = state.uncheckedToId();
+      return new ArchiveQuery(subject, fromId, toId, List.of(EvictedRange.unknown(fromId, toId)));
+    }
+    long endId =
+        fromId < state.uncheckedFromId() && state.isUnchecked(state.uncheckedFromId())
+            ? state.uncheckedFromId() - 1
+            : state.evictedId();
+    List<EvictedRange> page = reader.evictedRanges(subject, fromId, MAX_RANGES);
+    List<EvictedRange> expected =
+        page.stream()
+            .takeWhile(range -> range.fromId() <= endId)
+            .dropWhile(range -> !range.mayExistAt(nowMillis))
+            .takeWhile(range -> !range.isSkipped())
+            .toList();
+    if (expected.isEmpty()) {
+      long pageEndId = page.size() < MAX_RANGES ? endId : page.get(MAX_RANGES - 1).toId();
+      return new ArchiveQuery(subject, fromId, Math.min(endId, pageEndId), expected);
+    }
+    return new ArchiveQuery(
+        subject,
+        Math.max(fromId, expected.get(0).fromId()),
+        expected.get(expected.size() - 1).toId(),
+        expected);
+  }
+
+  /** Returns this query without the IDs after the given one. */
+  public ArchiveQuery upTo(long lastId) {
+    return new ArchiveQuery(
+        subject, fromId, Math.min(toId, lastId), fromId > lastId ? List.of() : expected);
+  }
+
+  /** Returns the messages that a response lacks, in ID order. */
+  public List<LostRange> lost(MessageRange response, long nowMillis) {
+    List<LostRange> lost = new ArrayList<>();
+    List<StoredMessage> found = response.messages();
+    int next = 0;
+    for (EvictedRange range : expected) {
+      long lastId = Math.min(range.toId(), response.completeTo());
+      long id = Math.max(fromId, range.fromId());
+      while (id <= lastId && range.mustExistAt(nowMillis)) {
+        while (next < found.size() && found.get(next).id() < id) {
+          next++;
+        }
+        long foundId = next < found.size() ? found.get(next).id() : Long.MAX_VALUE - 1;
+        if (foundId > id) {
+          lost.add(new LostRange(subject, id, Math.min(foundId - 1, lastId)));
+        }
+        id = foundId + 1;
+      }
+    }
+    return lost;
+  }
+}

@@ -1,0 +1,76 @@
+package org.raftbroker.storage;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
+
+/**
+ * Consecutive IDs of one subject whose messages exist only in the archive. These ranges are the
+ * log's record of what the archive must contain, so that a lost row is never mistaken for an
+ * expired message.
+ *
+ * @param expiresFromMillis every message of the range must exist until this time
+ * @param expiresByMillis all messages have expired by this time; {@link #NEVER} if some never do
+ * @param isSkipped whether the messages were lost, and an operator has given them up
+ */
+public record EvictedRange(
+    long fromId, long toId, long expiresFromMillis, long expiresByMillis, boolean isSkipped) {
+  public static final long NEVER = Long.MAX_VALUE;
+
+  /**
+   * Messages share a range if they expire within this fraction of their lifetime. A message that is
+   * lost this shortly before its expiry counts as expired.
+   */
+  private static final int WINDOWS_PER_LIFETIME = 16;
+
+  /** Returns the fewest ranges that describe messages with rising IDs. */
+  public static List<EvictedRange> of(List<StoredMessage> messages) {
+    List<EvictedRange> ranges = new ArrayList<>();
+    messages.forEach(message -> of(message).appendTo(ranges));
+    return ranges;
+  }
+
+  public static EvictedRange of(StoredMessage message) {
+    long expiresAt = message.expiresAtMillis();
+    if (expiresAt == 0) {
+      return new EvictedRange(message.id(), message.id(), NEVER, NEVER, false);
+    }
+    long lifetime = expiresAt - MessageFrame.publishedAtMillis(message.frame());
+    long window = Math.max(1, Long.highestOneBit(lifetime / WINDOWS_PER_LIFETIME));
+    long from = expiresAt / window * window;
+    return new EvictedRange(message.id(), message.id(), from, from + window, false);
+  }
+
+  /** Returns a range that may have messages, but need not. */
+  public static EvictedRange unknown(long fromId, long toId) {
+    return new EvictedRange(fromId, toId, 0, NEVER, false);
+  }
+
+  /** Adds this range to a list, or extends the list's last range by it. */
+  public void appendTo(List<EvictedRange> ranges) {
+    EvictedRange last = ranges.isEmpty() ? null : ranges.get(ranges.size() - 1);
+    if (last != null && last.between(last.toId + 1, toId).equals(this)) {
+      ranges.set(ranges.size() - 1, between(last.fromId, toId));
+    } else {
+      ranges.add(this);
+    }
+  }
+
+  /** Returns a range of the same kind with other IDs. */
+  public EvictedRange between(long newFromId, long newToId) {
+    return new EvictedRange(newFromId, newToId, expiresFromMillis, expiresByMillis, isSkipped);
+  }
+
+  public EvictedRange skipped() {
+    return new EvictedRange(fromId, toId, expiresFromMillis, expiresByMillis, true);
+  }
+
+  public boolean mustExistAt(long nowMillis) {
+    return !isSkipped && nowMillis < expiresFromMillis;
+  }
+
+  public boolean mayExistAt(long nowMillis) {
+    return !isSkipped && nowMillis < expiresByMillis;
+  }
+}

@@ -1,0 +1,113 @@
+package org.raftbroker.storage.cassandra;
+
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import org.raftbroker.message.FeatureLevel;
+
+/**
+ * The CQL that creates the archive, for the broker and for an administrator.
+ *
+ * <p>Bodies use leveled compaction. Purges and retention delete rows long after they were written,
+ * and time-window compaction never merges such a tombstone with its rows. {@code gc_grace_seconds}
+ * keeps its default, because a replica that missed a purge must learn of it before the deletion is
+ * forgotten.
+ */
+record SchemaStatements(CassandraConfig config) {
+  static final String VERSION_TABLE = "schema_version";
+  static final String OWNER_TABLE = "owner";
+
+  /** The key of the only row in these two tables. */
+  static final String ROW_NAME = "archive";
+
+  static final String LEVELED = "compaction = {'class': 'LeveledCompactionStrategy'}";
+
+  /** A table with its columns and options, and the first feature level that has it. */
+  record Table(int level, String name, String definition) {}
+
+  /** The table of the version is created first, and its row is written last. */
+  static final List<Table> TABLES =
+      List.of(
+          new Table(1, VERSION_TABLE, "(name text PRIMARY KEY, version int) WITH"),
+          new Table(
+              1,
+              "messages",
+              "(subject text, bucket bigint, id bigint, frame blob, parts int,"
+                  + " PRIMARY KEY ((subject, bucket), id)) WITH "
+                  + LEVELED
+                  + " AND"),
+          new Table(
+              1,
+              "large_frames",
+              "(subject text, id bigint, part int, bytes blob,"
+                  + " PRIMARY KEY ((subject, id), part)) WITH "
+                  + LEVELED
+                  + " AND"),
+          new Table(
+              1,
+              "buckets",
+              "(subject text, epoch bigint, bucket bigint, PRIMARY KEY ((subject, epoch), bucket)) WITH"),
+          new Table(1, "epochs", "(subject text, epoch bigint, PRIMARY KEY (subject, epoch)) WITH"),
+          new Table(3, OWNER_TABLE, "(name text PRIMARY KEY, archive_id text) WITH"),
+          new Table(
+              3,
+              "checkpoints",
+              "(shard int, incarnation bigint, archived_index bigint, PRIMARY KEY ((shard, incarnation))) WITH"));
+
+  String createKeyspace(int replicationFactor) {
+    return String.format(
+        "CREATE KEYSPACE IF NOT EXISTS %s WITH replication = {'class': 'NetworkTopologyStrategy', %s: %s}",
+        config.keyspace(), literal(config.localDatacenter()), replicationFactor);
+  }
+
+  /**
+   * Creates a table whose identity follows from its name. Without a given identity, two nodes of
+   * Cassandra that create the table at the same moment would each choose one, and the rows under
+   * one of them would be lost.
+   */
+  String createTable(Table table) {
+    String name = in(table.name);
+    UUID id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
+    return "CREATE TABLE IF NOT EXISTS " + name + " " + table.definition + " id = '" + id + "'";
+  }
+
+  /** With the level as the timestamp, a node that writes a lower version late changes nothing. */
+  String insertVersion(int level) {
+    return String.format(
+        "INSERT INTO %s (name, version) VALUES ('%s', %s) USING TIMESTAMP %3$s",
+        in(VERSION_TABLE), ROW_NAME, level);
+  }
+
+  String insertOwner(String archiveId) {
+    return String.format(
+        "INSERT INTO %s (name, archive_id) VALUES ('%s', %s) IF NOT EXISTS",
+        in(OWNER_TABLE), ROW_NAME, literal(archiveId));
+  }
+
+  /** Returns a script that prepares the keyspace for a user without schema permissions. */
+  String script(KeyspaceOwner owner) {
+    List<String> statements = new ArrayList<>();
+    statements.add(createKeyspace(config.requiredCopies(owner.localCopies())));
+    TABLES.forEach(table -> statements.add(createTable(table)));
+    statements.add(insertVersion(FeatureLevel.ISOLATION));
+    if (owner.claim() == KeyspaceOwner.Claim.RECORDED) {
+      statements.add(insertOwner(owner.archiveId()));
+    }
+    String user = config.credentials().username();
+    if (!user.isEmpty()) {
+      statements.add("GRANT SELECT ON KEYSPACE " + config.keyspace() + " TO " + literal(user));
+      statements.add("GRANT MODIFY ON KEYSPACE " + config.keyspace() + " TO " + literal(user));
+      statements.add("GRANT SELECT ON TABLE system_views.settings TO " + literal(user));
+    }
+    return String.join(";\n", statements) + ";\n";
+  }
+
+  String in(String table) {
+    return config.keyspace() + "." + table;
+  }
+
+  private static String literal(String text) {
+    return "'" + text.replace("'", "''") + "'";
+  }
+}
