@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /**
  * The configuration files for Cassandra, whose jar contains none. Memory is limited, because the
@@ -52,9 +53,16 @@ final class CassandraFiles {
           "jdk.management/com.sun.management.internal");
 
   private final CassandraSettings settings;
+  private final List<Integer> ring;
 
-  CassandraFiles(CassandraSettings settings) {
+  /**
+   * Describes one node.
+   *
+   * @param ring the storage ports of all nodes of its cluster, including its own
+   */
+  CassandraFiles(CassandraSettings settings, List<Integer> ring) {
     this.settings = settings;
+    this.ring = List.copyOf(ring);
   }
 
   Path log() {
@@ -88,7 +96,12 @@ final class CassandraFiles {
     all.add("-Dcassandra.config=" + yaml.toUri());
     all.add("-Dcassandra.storagedir=" + settings.directory().resolve("data"));
     all.add("-Dlogback.configurationFile=" + logback);
-    // A single node does not have to wait for others.
+    if (ring.size() > 1) {
+      // Several nodes share the CPUs: these options halve the CPU time of a start.
+      all.add("-XX:TieredStopAtLevel=1");
+      all.add("-XX:+UseSerialGC");
+    }
+    // All nodes are seeds with fixed tokens, so none has to wait for the others.
     all.add("-Dcassandra.skip_wait_for_gossip_to_settle=0");
     all.add("-Dcassandra.ring_delay_ms=1");
     all.add("-Dcassandra.superuser_setup_delay_ms=0");
@@ -124,7 +137,8 @@ final class CassandraFiles {
         "seed_provider:",
         "  - class_name: org.apache.cassandra.locator.SimpleSeedProvider",
         "    parameters:",
-        "      - seeds: \"127.0.0.1:" + settings.storagePort() + "\"",
+        "      - seeds: \"" + seeds() + "\"",
+        initialToken(),
         "authenticator:",
         "  class_name: "
             + (settings.passwords() ? "PasswordAuthenticator" : "AllowAllAuthenticator"),
@@ -156,6 +170,17 @@ final class CassandraFiles {
         "concurrent_compactors: 1",
         "auto_snapshot: false",
         tls());
+  }
+
+  private String seeds() {
+    return ring.stream().map(port -> "127.0.0.1:" + port).collect(Collectors.joining(","));
+  }
+
+  /** Spaces the nodes of a cluster evenly. A single node chooses its own token. */
+  private String initialToken() {
+    long spacing = Long.divideUnsigned(-1L, ring.size());
+    long token = Long.MIN_VALUE + 1 + spacing * ring.indexOf(settings.storagePort());
+    return ring.size() == 1 ? "" : "initial_token: " + token;
   }
 
   private String tls() {

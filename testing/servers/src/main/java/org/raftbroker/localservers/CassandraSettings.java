@@ -9,7 +9,7 @@ import java.nio.file.Path;
  *     server keeps the data in it. If it has a {@code tls.pem} with a key and its certificate,
  *     clients may use mutual TLS with the same certificate
  * @param cqlPort port for clients
- * @param storagePort port for other nodes, of which there are none
+ * @param storagePort port for the other nodes of a {@link CassandraRing}
  * @param jmxPort port for Cassandra's own tools; 0: none
  * @param heapMebibytes Java heap, at least 256; the process needs as much again for buffers and
  *     code

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -59,10 +60,21 @@ public final class LocalCassandra implements AutoCloseable {
    *     start; the message has the end of its log
    */
   public static LocalCassandra start(CassandraSettings settings) {
+    LocalCassandra server = launch(settings, List.of(settings.storagePort()));
+    server.awaitAnswer();
+    return server;
+  }
+
+  /**
+   * Starts a node of a cluster without waiting for it.
+   *
+   * @param ring the storage ports of all nodes, including this node
+   */
+  static LocalCassandra launch(CassandraSettings settings, List<Integer> ring) {
     Path libraries = libraries();
     requireFree(settings.cqlPort());
     requireFree(settings.storagePort());
-    CassandraFiles files = new CassandraFiles(settings);
+    CassandraFiles files = new CassandraFiles(settings, ring);
     LocalCassandra server;
     try {
       Path arguments = files.write(libraries);
@@ -80,7 +92,6 @@ public final class LocalCassandra implements AutoCloseable {
       throw new UncheckedIOException("cannot start Cassandra in " + settings.directory(), e);
     }
     Runtime.getRuntime().addShutdownHook(server.killAtExit);
-    server.awaitAnswer();
     return server;
   }
 
@@ -113,6 +124,12 @@ public final class LocalCassandra implements AutoCloseable {
     leave();
   }
 
+  /** Kills the server, like a crash. */
+  void kill() {
+    process.destroyForcibly().onExit().join();
+    leave();
+  }
+
   /** Lets the server run on after the end of this JVM. */
   private void leave() {
     try {
@@ -122,7 +139,7 @@ public final class LocalCassandra implements AutoCloseable {
     }
   }
 
-  private void awaitAnswer() {
+  void awaitAnswer() {
     long deadline = System.nanoTime() + START_LIMIT.toNanos();
     try {
       while (!answers()) {

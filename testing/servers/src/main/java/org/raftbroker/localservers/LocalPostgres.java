@@ -37,6 +37,7 @@ public final class LocalPostgres implements AutoCloseable {
   private static final Duration STOP_LIMIT = Duration.ofSeconds(10);
   private static final Duration END_LIMIT = Duration.ofSeconds(5);
   private static final int LOG_LINES_SHOWN = 12;
+  private static final String STANDBY_SIGNAL = "standby.signal";
 
   /** SQLSTATEs for a role and a database that exist already. */
   private static final List<String> EXISTS = List.of("42710", "42P04");
@@ -100,12 +101,43 @@ public final class LocalPostgres implements AutoCloseable {
    *     if a server is already running in this directory
    */
   public static LocalPostgres start(Path directory, int port, Account account) throws IOException {
+    return start(directory, port, account, "");
+  }
+
+  /**
+   * Starts a streaming standby from data that {@link #copyData} has written.
+   *
+   * @param primaryPort where the primary listens, or will listen
+   */
+  public static LocalPostgres startStandby(Path directory, int port, int primaryPort)
+      throws IOException {
+    Files.writeString(data(directory).resolve(STANDBY_SIGNAL), "");
+    String primary = "primary_conninfo = 'host=127.0.0.1 port=%s user=postgres password=%s'\n";
+    return start(
+        directory,
+        port,
+        Account.DEFAULT,
+        primary.formatted(primaryPort, Account.DEFAULT.password()));
+  }
+
+  /**
+   * Replaces the data in one server directory with a copy of the data in another. Both servers must
+   * be stopped. The programs from Maven do not include {@code pg_basebackup}.
+   */
+  public static void copyData(Path from, Path to) throws IOException {
+    String copy = data(Files.createDirectories(to)).toString();
+    ShellCommand.require(List.of("rm", "-rf", copy), "", START_LIMIT);
+    ShellCommand.require(List.of("cp", "-a", data(from).toString(), copy), "", START_LIMIT);
+  }
+
+  private static LocalPostgres start(Path directory, int port, Account account, String settings)
+      throws IOException {
     Path home = Files.createDirectories(directory.toAbsolutePath().normalize());
     try (FileChannel channel =
         FileChannel.open(
             home.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
       lock(channel, home);
-      return startLocked(home, port == 0 ? PortBlock.onePort() : port, account);
+      return startLocked(home, port == 0 ? PortBlock.onePort() : port, account, settings);
     }
   }
 
@@ -121,7 +153,7 @@ public final class LocalPostgres implements AutoCloseable {
     throw new IOException("another process is starting a server in " + home + "; try later");
   }
 
-  private static LocalPostgres startLocked(Path home, int port, Account account)
+  private static LocalPostgres startLocked(Path home, int port, Account account, String settings)
       throws IOException {
     Optional<LocalPostgres> running = running(home, account);
     if (running.isPresent()) {
@@ -143,13 +175,18 @@ public final class LocalPostgres implements AutoCloseable {
     refuseOtherVersion(data, binaries);
     Files.writeString(
         data.resolve("local.conf"),
-        "listen_addresses = '127.0.0.1'\nport = " + port + "\nunix_socket_directories = ''\n");
+        "listen_addresses = '127.0.0.1'\nport = "
+            + port
+            + "\nunix_socket_directories = ''\n"
+            + settings);
     if (!Files.exists(log(home))) {
       Files.createFile(log(home));
     }
     user.own(data);
     user.own(log(home));
-    createAccount(data, account, binaries, user);
+    if (!Files.exists(data.resolve(STANDBY_SIGNAL))) {
+      createAccount(data, account, binaries, user);
+    }
     try {
       ShellCommand.require(
           user.command(
@@ -188,7 +225,8 @@ public final class LocalPostgres implements AutoCloseable {
                 "--locale=C")),
         "",
         INITDB_LIMIT);
-    Files.writeString(part.resolve("pg_hba.conf"), "host all all 127.0.0.1/32 scram-sha-256\n");
+    Files.writeString(
+        part.resolve("pg_hba.conf"), "host all,replication all 127.0.0.1/32 scram-sha-256\n");
     Files.writeString(
         part.resolve("postgresql.conf"),
         "\n# written by LocalPostgres at every start\ninclude 'local.conf'\n",
@@ -309,6 +347,16 @@ public final class LocalPostgres implements AutoCloseable {
       return;
     }
     awaitEnd();
+  }
+
+  /** Promotes a standby, and waits until it accepts writes. */
+  public void promote() throws IOException {
+    OrdinaryUser user = OrdinaryUser.find();
+    String pgCtl = PostgresBinaries.find(directory, user).program("pg_ctl").toString();
+    ShellCommand.require(
+        user.command(List.of(pgCtl, "promote", "--wait", "--pgdata=" + data(directory))),
+        "",
+        START_LIMIT.plus(END_LIMIT));
   }
 
   /** Kills the server and its child processes, like a crash. */
