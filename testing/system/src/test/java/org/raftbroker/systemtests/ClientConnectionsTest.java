@@ -33,6 +33,7 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
@@ -83,7 +84,7 @@ class ClientConnectionsTest {
                 Envoy.programOrSkip(),
                 Envoy.Place.BESIDE_NODE_1,
                 cluster,
-                Envoy.beside(cluster, leader),
+                EnvoyProcess.beside(cluster, leader),
                 directory,
                 TestLogs.directory("ClientConnectionsTest.envoy-" + fault + ".log"));
         NodeClient plain = envoy.clientAt("127.0.0.1");

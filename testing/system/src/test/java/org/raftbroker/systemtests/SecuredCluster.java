@@ -43,6 +43,7 @@ import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.Permission;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.NodePlace;
@@ -119,20 +120,11 @@ final class SecuredCluster implements AutoCloseable {
 
   /** Starts the sidecar of node 1, or skips the test if this machine has no Envoy. */
   Envoy startEnvoy(Path directory, String logName) {
-    String own = certs.resolve("proxies/envoy").toString();
-    Map<String, String> changes =
-        Map.of(
-            "/etc/envoy-proxy",
-            own,
-            "/etc/envoy-tls",
-            own,
-            "validation_context: {}",
-            "validation_context: {trusted_ca: {filename: " + own + "/clients.crt}}");
     return Envoy.start(
         Envoy.programOrSkip(),
         Envoy.Place.BESIDE_NODE_1,
         nodes,
-        changes,
+        EnvoyProcess.securedBy(certs.resolve("proxies/envoy")),
         directory,
         TestLogs.directory(logName));
   }

@@ -9,6 +9,11 @@ public final class ServerProgram {
 
   private ServerProgram() {}
 
+  /** Returns the root of the repository that contains the {@link #launcher}. */
+  public static Path repository() {
+    return launcher().resolve("../..").normalize();
+  }
+
   /**
    * Returns the launcher. Searches the working directory and its parents.
    *
