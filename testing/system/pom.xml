@@ -138,6 +138,11 @@
       <artifactId>test-servers</artifactId>
     </dependency>
     <dependency>
+      <!-- Node settings, rules, dashboards (JSON is YAML, too) and what Prometheus answers. -->
+      <groupId>org.snakeyaml</groupId>
+      <artifactId>snakeyaml-engine</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.postgresql</groupId>
       <artifactId>postgresql</artifactId>
       <scope>runtime</scope>
@@ -198,12 +203,6 @@
       <artifactId>raftbroker-proto-internal</artifactId>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <!-- Rules, dashboards (JSON is YAML, too) and what Prometheus answers. -->
-      <groupId>org.snakeyaml</groupId>
-      <artifactId>snakeyaml-engine</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>
@@ -225,11 +224,11 @@
         <executions>
           <execution>
             <goals>
-              <goal>generate-test</goal>
+              <goal>generate</goal>
             </goals>
             <configuration>
               <sourceDirectories>
-                <sourceDirectory>src/test/proto</sourceDirectory>
+                <sourceDirectory>src/main/proto</sourceDirectory>
               </sourceDirectories>
               <ignoreProjectDependencies>true</ignoreProjectDependencies>
             </configuration>
@@ -289,7 +288,7 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- testing/chaos runs from target/classes and target/lib. -->
+        <!-- testing/run runs from target/classes and target/lib. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>

@@ -8,13 +8,13 @@ import java.nio.file.Path;
 import java.util.List;
 
 /** An ext4 file system of a fixed size, in a file beside its mount point. */
-record LoopDisk(Path mount) {
-  static boolean isAvailable() {
+public record LoopDisk(Path mount) {
+  public static boolean isAvailable() {
     return "root".equals(System.getProperty("user.name"))
         && Files.exists(Path.of("/dev/loop-control"));
   }
 
-  static LoopDisk mountAt(Path mount, int mebibytes) {
+  public static LoopDisk mountAt(Path mount, int mebibytes) {
     return mountAt(mount, mebibytes, "has_journal");
   }
 
@@ -42,7 +42,7 @@ record LoopDisk(Path mount) {
   }
 
   /** Unmounts it lazily, because its node may end later. */
-  void unmount() {
+  public void unmount() {
     Command.run(List.of("umount", "--lazy", mount.toString()));
   }
 }

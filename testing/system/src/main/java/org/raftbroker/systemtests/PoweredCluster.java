@@ -7,13 +7,16 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.disk.ForgetfulDisk;
 
 /** A cluster in which the power of each node can fail. Nodes are numbered from 1. One thread. */
-final class PoweredCluster implements AutoCloseable {
+public final class PoweredCluster implements AutoCloseable {
   private final Path directory;
   private final Path logs;
   private final Random random;
@@ -28,27 +31,41 @@ final class PoweredCluster implements AutoCloseable {
    * @param random decides what power failures lose
    */
   PoweredCluster(ClusterSpec spec, Path directory, Path logs, Random random) {
+    this(directory, logs, random, onDisk -> LocalCluster.start(spec, directory, logs, onDisk));
+  }
+
+  /**
+   * Starts a cluster in the caller's own way.
+   *
+   * @param starter starts the nodes, and passes the place of each through the given operator
+   */
+  public PoweredCluster(
+      Path directory,
+      Path logs,
+      Random random,
+      Function<UnaryOperator<NodePlace>, LocalCluster> starter) {
     this.directory = directory;
     this.logs = logs;
     this.random = random;
     try {
-      Files.createDirectories(logs);
-      for (int n = 1; n <= spec.nodes(); n++) {
-        Files.deleteIfExists(diskLog(n)); // from an earlier run; disks append to it
-        disks.add(mountNewDisk(n));
-      }
-      cluster =
-          LocalCluster.start(
-              spec,
-              directory,
-              logs,
-              place -> place.withDataDirectory(mountPoint(place.id()).resolve("data")));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+      cluster = starter.apply(this::onNewDisk);
     } catch (RuntimeException | Error e) {
       disks.forEach(ForgetfulDisk::close);
       throw e;
     }
+  }
+
+  /** Mounts the disk of the next node, and returns the node's place on that disk. */
+  public NodePlace onNewDisk(NodePlace place) {
+    int n = disks.size() + 1;
+    try {
+      Files.createDirectories(logs);
+      Files.deleteIfExists(diskLog(n)); // from an earlier run; disks append to it
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    disks.add(mountNewDisk(n));
+    return place.withDataDirectory(mountPoint(place.id()).resolve("data"));
   }
 
   private Path mountPoint(String node) {
@@ -63,29 +80,29 @@ final class PoweredCluster implements AutoCloseable {
     return ForgetfulDisk.mount(mountPoint("n" + n), random.nextInt(Integer.MAX_VALUE), diskLog(n));
   }
 
-  LocalCluster nodes() {
+  public LocalCluster nodes() {
     return cluster;
   }
 
-  ForgetfulDisk disk(int n) {
+  public ForgetfulDisk disk(int n) {
     return disks.get(n - 1);
   }
 
   /** Gives a node that is down an empty disk. */
-  void replaceDisk(int n) {
+  public void replaceDisk(int n) {
     disk(n).close();
     disks.set(n - 1, mountNewDisk(n));
   }
 
   /** Cuts the power of nodes at once, unless it is off, and restores it. The nodes stay down. */
-  void failPower(List<Integer> failing) {
+  public void failPower(List<Integer> failing) {
     failing.forEach(n -> disk(n).cutPower());
     failing.forEach(n -> cluster.node(n).kill());
     failing.forEach(n -> disk(n).restorePower());
   }
 
   /** Copies the disks of nodes to a new directory of this name, and returns it. */
-  Path copyDisks(List<Integer> copied, String name) {
+  public Path copyDisks(List<Integer> copied, String name) {
     Path to = directory.resolve(name);
     copied.forEach(n -> DirectoryTree.copy(disk(n).directory(), to.resolve("n" + n)));
     return to;
@@ -93,7 +110,10 @@ final class PoweredCluster implements AutoCloseable {
 
   @Override
   public void close() {
-    cluster.close();
-    disks.forEach(ForgetfulDisk::close);
+    try {
+      cluster.close();
+    } finally {
+      disks.forEach(ForgetfulDisk::close);
+    }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The commands {@code testing/chaos}, {@code compare}, {@code power} and {@code scale}, which run
- * longer and with more load than the tests. Like any test, they use only the public classes of
+ * The commands that measure, such as {@code testing/compare} and {@code testing/scale}, and the
+ * disks that they share with the fault runner. Like any test, they use only the public classes of
  * clusters, load and histories.
  */
 @NullMarked

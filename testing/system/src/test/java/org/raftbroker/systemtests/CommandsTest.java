@@ -6,6 +6,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.raftbroker.systemtests.runner.Runner;
 import picocli.CommandLine;
 
 /** The options of the commands in this module. */
@@ -13,9 +14,11 @@ import picocli.CommandLine;
 class CommandsTest {
   @Test
   void wrongOptionsAreRefusedWithTheReason() {
-    assertRefused(new Chaos(), "'0' is not a whole number from 1 to 2147483647", "--seconds", "0");
-    assertRefused(new Soak(), "'0' is not a whole number", "--jobs", "0");
-    assertRefused(new Power(), "Unknown option: '--cut=3'", "--cut=3");
+    assertRefused(
+        Runner.commandLine(), "'0' is not a whole number from 1 to 2147483647", "--seconds", "0");
+    assertRefused(Runner.commandLine(), "'0' is not a whole number", "--jobs", "0");
+    assertRefused(Runner.commandLine(), "Unknown option: '--cut=3'", "--cut=3");
+    assertRefused(Runner.commandLine(), "need --storage databases", "--faults=kill-cassandra");
     assertRefused(new Scale(), "2 nodes and 24 shards: needs 3 to 40 nodes", "--nodes", "2");
     assertRefused(new Scale(), "10000 subscribers, but only 10 subjects", "--subjects", "10");
     assertRefused(Compare.commandLine(), "known: [raftbroker, nats, ", "--only", "rabbit");
@@ -23,7 +26,7 @@ class CommandsTest {
 
   @Test
   void everySeedThatARunPrintsCanBeGivenAgain() {
-    new CommandLine(new Power()).parseArgs("--seed", String.valueOf(Integer.MAX_VALUE));
+    Runner.commandLine().parseArgs("--seed", String.valueOf(Integer.MAX_VALUE));
   }
 
   private static void assertRefused(Object command, String reason, String... arguments) {

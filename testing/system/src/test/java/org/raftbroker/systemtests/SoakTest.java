@@ -6,7 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** One round of {@code testing/soak}, which is too short to show whether resources grow. */
+/**
+ * One round of {@code testing/run --preset soak}, which is too short to show whether resources
+ * grow.
+ */
 @Tag("system")
 @Tag("slow")
 class SoakTest {
@@ -14,7 +17,7 @@ class SoakTest {
   void everyJobIsDoneAndForgottenWhileHandlersAWorkerAndANodeFail() throws Exception {
     assumeTrue(LoopDisk.isAvailable(), "skipped: needs root and loop devices");
 
-    String printed = Shell.run("testing/soak --seconds 1");
+    String printed = Shell.run("testing/run --preset soak --rounds 1");
 
     assertThat(printed).contains("all handlers fail", "killing a worker", "killing node");
   }

@@ -27,7 +27,7 @@ class SourceChecksTest {
       }
     }
 
-    assertThat(scripts).contains("test", ".ci/run", "testing/chaos");
+    assertThat(scripts).contains("test", ".ci/run", "testing/run");
     Shell.run("shellcheck " + String.join(" ", scripts));
   }
 

@@ -127,29 +127,32 @@ public final class LocalCluster implements AutoCloseable {
       Path logs,
       UnaryOperator<NodePlace> change,
       IntFunction<String> settings) {
+    return startBuild(ServerProgram.launcher(), spec, directory, logs, change, settings);
+  }
+
+  /** Starts nodes of another build on the loopback interface and waits until all are ready. */
+  public static LocalCluster startBuild(
+      Path launcher, ClusterSpec spec, Path directory, Path logs) {
+    return startBuild(launcher, spec, directory, logs, UnaryOperator.identity(), n -> "");
+  }
+
+  /** Starts nodes of the given build, with a change to each place and settings for each node. */
+  public static LocalCluster startBuild(
+      Path launcher,
+      ClusterSpec spec,
+      Path directory,
+      Path logs,
+      UnaryOperator<NodePlace> change,
+      IntFunction<String> settings) {
     PortBlock ports = PortBlock.reserve();
-    return started(
+    LocalCluster cluster =
         new LocalCluster(
             spec,
             ports,
             localPlaces(spec, ports, directory).stream().map(change).toList(),
             directory,
             logs,
-            n -> spec.settings() + settings.apply(n)));
-  }
-
-  /** Starts nodes of another build on the loopback interface and waits until all are ready. */
-  public static LocalCluster startBuild(
-      Path launcher, ClusterSpec spec, Path directory, Path logs) {
-    PortBlock ports = PortBlock.reserve();
-    LocalCluster cluster =
-        new LocalCluster(
-            spec,
-            ports,
-            localPlaces(spec, ports, directory),
-            directory,
-            logs,
-            n -> spec.settings());
+            n -> spec.settings() + settings.apply(n));
     cluster.processes.forEach(node -> node.install(launcher));
     return started(cluster);
   }
@@ -190,17 +193,32 @@ public final class LocalCluster implements AutoCloseable {
    * @return its number
    */
   public int add() {
+    return add(UnaryOperator.identity(), "");
+  }
+
+  /** Like {@link #add()}, with a change to the node's place and further configuration sections. */
+  public int add(UnaryOperator<NodePlace> change, String settings) {
     int n = size() + 1;
     if (ports == null) {
       throw new IllegalStateException("a cluster in places of the caller's own cannot grow");
     }
-    NodePlace place = NodePlace.local(n, ports, directory);
+    NodePlace place = change.apply(NodePlace.local(n, ports, directory));
     Path config = directory.resolve(place.id() + ".yaml");
-    NodeConfig.write(config, place, firstPlaces, spec.shards(), spec.settings());
+    NodeConfig.write(config, place, firstPlaces, spec.shards(), spec.settings() + settings);
     processes.add(new BrokerProcess(place, config, emptyLog(logs, place)));
     clients.add(new NodeClient(place));
     restart(n);
     return n;
+  }
+
+  /** Replaces a node's further configuration sections, from its next start on. */
+  public void configure(int n, String settings) {
+    NodeConfig.write(
+        node(n).configFile(),
+        node(n).place(),
+        firstPlaces,
+        spec.shards(),
+        spec.settings() + settings);
   }
 
   /** Kills the last node, which should no longer be a member, and removes it from this object. */
@@ -393,7 +411,7 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /** Returns the number of shards, including those that splits have made. */
-  private int shardsNow() {
+  public int shardsNow() {
     return IntStream.rangeClosed(1, size())
         .flatMap(n -> replicas(n).stream().mapToInt(replica -> replica.getShard() + 1))
         .reduce(shards(), Math::max);

@@ -18,7 +18,7 @@ import org.raftbroker.proto.admin.AdminGrpc;
 /** A client of one node that uses only the public contract. Any thread. */
 public final class NodeClient implements AutoCloseable {
   // A frame of SubscribeBatches may carry many messages.
-  private static final int MAX_INBOUND_BYTES = 64 << 20;
+  static final int MAX_INBOUND_BYTES = 64 << 20;
 
   private final String node;
   private final ManagedChannel channel;
@@ -52,12 +52,16 @@ public final class NodeClient implements AutoCloseable {
 
   private static NettyChannelBuilder builder(NodePlace place) {
     ChannelCredentials credentials =
-        place.certificates().map(NodeClient::asNode).orElse(InsecureChannelCredentials.create());
+        place
+            .certificates()
+            .map(NodeClient::credentials)
+            .orElse(InsecureChannelCredentials.create());
     return NettyChannelBuilder.forAddress(place.clientHost(), place.grpcPort(), credentials)
         .maxInboundMessageSize(MAX_INBOUND_BYTES);
   }
 
-  private static ChannelCredentials asNode(Path files) {
+  /** Returns the mTLS credentials in a directory that {@code brokerctl certs} has written. */
+  static ChannelCredentials credentials(Path files) {
     try {
       return TlsChannelCredentials.newBuilder()
           .trustManager(files.resolve("ca.crt").toFile())

@@ -14,6 +14,7 @@ import org.raftbroker.localservers.PortBlock;
  * @param clientHost the host name for clients; differs from {@code host} if a test cuts the two
  *     connections separately
  * @param commandPrefix put before the server's command line; empty for an ordinary process
+ * @param certificateDirectory where {@code brokerctl certs} writes the node's certificates
  */
 public record NodePlace(
     String id,
@@ -24,10 +25,35 @@ public record NodePlace(
     int httpPort,
     int gossipPort,
     Path dataDirectory,
-    List<String> commandPrefix) {
+    List<String> commandPrefix,
+    Path certificateDirectory) {
 
   public NodePlace {
     commandPrefix = List.copyOf(commandPrefix);
+  }
+
+  /** Creates a place whose certificates, if any, are beside its data directory. */
+  public NodePlace(
+      String id,
+      String host,
+      String clientHost,
+      int grpcPort,
+      int raftPort,
+      int httpPort,
+      int gossipPort,
+      Path dataDirectory,
+      List<String> commandPrefix) {
+    this(
+        id,
+        host,
+        clientHost,
+        grpcPort,
+        raftPort,
+        httpPort,
+        gossipPort,
+        dataDirectory,
+        commandPrefix,
+        dataDirectory.resolveSibling("certs/nodes/" + id));
   }
 
   /** The first ports are three others for each of seven nodes. */
@@ -48,17 +74,23 @@ public record NodePlace(
         List.of());
   }
 
-  /**
-   * Returns the node's certificates, if {@code brokerctl certs} has written them beside its data.
-   */
+  /** Returns the node's certificates, if {@code brokerctl certs} has written them. */
   public Optional<Path> certificates() {
-    return Optional.of(dataDirectory.resolveSibling("certs/nodes/" + id))
-        .filter(Files::isDirectory);
+    return Optional.of(certificateDirectory).filter(Files::isDirectory);
   }
 
   public NodePlace withDataDirectory(Path other) {
     return new NodePlace(
-        id, host, clientHost, grpcPort, raftPort, httpPort, gossipPort, other, commandPrefix);
+        id,
+        host,
+        clientHost,
+        grpcPort,
+        raftPort,
+        httpPort,
+        gossipPort,
+        other,
+        commandPrefix,
+        certificateDirectory);
   }
 
   /**

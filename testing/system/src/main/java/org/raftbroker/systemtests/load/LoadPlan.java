@@ -65,6 +65,21 @@ public record LoadPlan(
         reservers);
   }
 
+  public LoadPlan withoutSubscribers() {
+    return new LoadPlan(
+        subjects,
+        unaryPublishersPerNode,
+        streamPublishersPerNode,
+        messagesPerSecond,
+        bodyBytes,
+        0,
+        0,
+        0,
+        0,
+        fetchers,
+        reservers);
+  }
+
   public LoadPlan withBodyBytes(int bytes) {
     return new LoadPlan(
         subjects,

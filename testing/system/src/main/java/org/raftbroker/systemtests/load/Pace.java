@@ -3,15 +3,15 @@ package org.raftbroker.systemtests.load;
 import java.util.concurrent.locks.LockSupport;
 
 /** Limits the rate of one thread. It does not catch up after a pause. */
-final class Pace {
+public final class Pace {
   private final long periodNanos;
   private long nextAtNanos = System.nanoTime();
 
-  Pace(double perSecond) {
+  public Pace(double perSecond) {
     this.periodNanos = (long) (1_000_000_000 / perSecond);
   }
 
-  void await() {
+  public void await() {
     for (long wait = nextAtNanos - System.nanoTime();
         wait > 0 && !Thread.currentThread().isInterrupted();
         wait = nextAtNanos - System.nanoTime()) {

@@ -6,7 +6,7 @@ import java.time.Duration;
 import org.raftbroker.systemtests.history.Attempt;
 
 /** How publishers handle failed attempts, as the contract recommends. */
-final class Retry {
+public final class Retry {
   /** The deadline of one call. Longer than an election, so that most calls survive one. */
   static final Duration CALL_DEADLINE = Duration.ofSeconds(4);
 
@@ -45,10 +45,14 @@ final class Retry {
   /**
    * Returns the code of a failed call. gRPC for Java reports {@code UNKNOWN} if the connection
    * breaks just as the call starts (<a
-   * href="https://github.com/grpc/grpc-java/issues/10120">grpc-java 10120</a>).
+   * href="https://github.com/grpc/grpc-java/issues/10120">grpc-java 10120</a>), and {@code
+   * INTERNAL} if a proxy resets the stream because it has lost its node (docs/envoy.md).
    */
-  static Status.Code code(Status status) {
-    return status.getCause() instanceof ClosedChannelException
+  public static Status.Code code(Status status) {
+    boolean isReset =
+        status.getCode() == Status.Code.INTERNAL
+            && String.valueOf(status.getDescription()).startsWith("RST_STREAM");
+    return isReset || status.getCause() instanceof ClosedChannelException
         ? Status.Code.UNAVAILABLE
         : status.getCode();
   }

@@ -4,10 +4,10 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Worker;
 import org.raftbroker.client.WorkerOptions;
+import org.raftbroker.systemtests.cluster.ClientAccess;
 
 /** A worker that marks jobs as done, in a process that ends with its standard input. */
 public final class JobWorker {
@@ -15,7 +15,7 @@ public final class JobWorker {
 
   private JobWorker() {}
 
-  public static Process start(Path board, List<String> nodes, Path log) throws IOException {
+  public static Process start(Path board, ClientAccess access, Path log) throws IOException {
     return new ProcessBuilder(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-Xmx128m",
@@ -25,7 +25,7 @@ public final class JobWorker {
             System.getProperty("java.class.path"),
             JobWorker.class.getName(),
             board.toString(),
-            String.join(",", nodes))
+            access.toArgument())
         .redirectErrorStream(true)
         .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
         .start();
@@ -34,7 +34,7 @@ public final class JobWorker {
   /** Takes the arguments that {@link #start} passes. */
   public static void main(String[] args) throws IOException, InterruptedException {
     JobBoard board = new JobBoard(Path.of(args[0]));
-    try (BrokerClient broker = BrokerClient.connect(args[1].split(",", -1));
+    try (BrokerClient broker = ClientAccess.parse(args[1]).connect();
         Worker worker =
             broker.consume(
                 WorkerOptions.of(Jobs.GROUP).withConcurrency(CONCURRENCY),

@@ -10,10 +10,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.raftbroker.client.Publisher;
+import org.raftbroker.systemtests.load.Pace;
 
 /**
- * Publishes numbered jobs, each on a new subject, as fast as workers do them. One thread runs it;
- * any thread may pause or stop it and read its count.
+ * Publishes numbered jobs, each on a new subject, at most as fast as workers do them. One thread
+ * runs it; any thread may pause or stop it and read its count.
  */
 public final class Jobs {
   public static final String GROUP = "jobs";
@@ -45,7 +46,7 @@ public final class Jobs {
   }
 
   /** Publishes until the limit or {@link #stop}, and returns when every job is done. */
-  public void run(Publisher publisher, int limit, int seed)
+  public void run(Publisher publisher, Pace pace, int limit, long seed)
       throws InterruptedException, ExecutionException, TimeoutException {
     SplittableRandom random = new SplittableRandom(seed);
     byte[] body = new byte[BODY_BYTES];
@@ -53,6 +54,7 @@ public final class Jobs {
       while (paused && !stopped) {
         Thread.sleep(POLL.toMillis()); // until a restarted node has caught up
       }
+      pace.await();
       awaitFewerThan(MAX_BACKLOG);
       random.nextBytes(body);
       ByteBuffer.wrap(body).putInt(job);

@@ -19,6 +19,7 @@ import org.raftbroker.client.WorkerListener;
 import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
+import org.raftbroker.systemtests.cluster.ClientAccess;
 
 /**
  * A worker in a process that can be killed. It writes each event to a file before it goes on, so
@@ -42,6 +43,13 @@ public final class WorkerProcess implements AutoCloseable {
    */
   public WorkerProcess(int number, Path directory, String group, String jdbcUrl, List<String> nodes)
       throws IOException {
+    this(number, directory, group, jdbcUrl, new ClientAccess(nodes, null));
+  }
+
+  /** Starts the process for a cluster that may require TLS. */
+  public WorkerProcess(
+      int number, Path directory, String group, String jdbcUrl, ClientAccess access)
+      throws IOException {
     this.number = number;
     this.file = Files.createFile(directory.resolve("worker-" + number + ".events"));
     this.process =
@@ -57,7 +65,7 @@ public final class WorkerProcess implements AutoCloseable {
                 file.toString(),
                 group,
                 jdbcUrl,
-                String.join(",", nodes))
+                access.toArgument())
             .redirectErrorStream(true)
             .redirectOutput(directory.resolve("worker-" + number + ".log").toFile())
             .start();
@@ -85,7 +93,7 @@ public final class WorkerProcess implements AutoCloseable {
   public static void main(String[] args) throws IOException, InterruptedException {
     MessageHandler effect = args[3].isEmpty() ? delivery -> {} : new ExactlyOnce(args[3]);
     try (FileOutputStream file = new FileOutputStream(args[1], true);
-        BrokerClient broker = BrokerClient.connect(args[4].split(",", -1))) {
+        BrokerClient broker = ClientAccess.parse(args[4]).connect()) {
       Recorder recorder = new Recorder(Integer.parseInt(args[0]), file, effect);
       try (Worker worker =
           broker.consume(

@@ -1,4 +1,4 @@
-package org.raftbroker.systemtests;
+package org.raftbroker.systemtests.runner;
 
 import java.util.ArrayList;
 import java.util.List;

@@ -1,0 +1,79 @@
+package org.raftbroker.systemtests.runner;
+
+import java.io.IOException;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+
+/** Faults of workers and databases. Each method is a {@link Step.Action}. */
+final class BackgroundFaults {
+  private static final Duration OUTAGE = Duration.ofSeconds(8);
+
+  /** Includes the timeouts of the Cassandra driver. */
+  private static final Duration DETECTION_BOUND = Duration.ofMinutes(1);
+
+  private BackgroundFaults() {}
+
+  static boolean killWorker(Testbed testbed, Random random) throws IOException {
+    List<Workload.WithWorkers> queues = testbed.workloads(Workload.WithWorkers.class);
+    Workload.WithWorkers queue = queues.get(random.nextInt(queues.size()));
+    testbed.report.say("killing a worker of " + queue.name());
+    queue.replaceOldestWorker();
+    return true;
+  }
+
+  static boolean failHandlers(Testbed testbed, Random unused) throws InterruptedException {
+    RetentionWorkload jobs = testbed.workloads(RetentionWorkload.class).get(0);
+    testbed.report.say("all handlers fail");
+    jobs.setFailing(true);
+    Thread.sleep(OUTAGE.toMillis());
+    jobs.setFailing(false);
+    return true;
+  }
+
+  /** Kills one Cassandra node. If the others are a quorum, archiving must continue without it. */
+  static boolean killCassandra(Testbed testbed, Random random)
+      throws IOException, InterruptedException {
+    Databases databases = testbed.databases();
+    int victim = random.nextInt(databases.cassandra.size());
+    testbed.report.say("killing Cassandra node " + victim);
+    databases.cassandra.kill(victim);
+    String marker = databases.publishMarker();
+    if (databases.cassandra.size() >= 3) {
+      awaitArchived(testbed, marker);
+    }
+    databases.cassandra.restart(victim);
+    awaitArchived(testbed, marker);
+    return true;
+  }
+
+  /** Pauses all Cassandra nodes. Archiving is stuck, so the check must fail. */
+  static boolean cassandraOutage(Testbed testbed, Random unused) throws IOException {
+    Databases databases = testbed.databases();
+    testbed.brokerctl().awaitHealthy();
+    testbed.report.say("pausing all Cassandra nodes");
+    databases.cassandra.pause();
+    String marker = databases.publishMarker();
+    Wait.until(
+        "brokerctl cluster --check fails while archiving is stuck",
+        DETECTION_BOUND,
+        () -> !testbed.brokerctl().check().succeeded());
+    testbed.report.say("brokerctl cluster --check reports the outage");
+    databases.cassandra.resume();
+    awaitArchived(testbed, marker);
+    return true;
+  }
+
+  static boolean postgresFailover(Testbed testbed, Random unused) throws IOException, SQLException {
+    testbed.report.say("failing over PostgreSQL");
+    testbed.databases().failOver();
+    return true;
+  }
+
+  private static void awaitArchived(Testbed testbed, String subject) {
+    Wait.until(
+        subject + " is archived",
+        () -> testbed.client().subjects().describe(subject).get().getArchivedId() > 0);
+  }
+}

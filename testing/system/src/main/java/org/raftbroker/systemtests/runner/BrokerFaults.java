@@ -1,0 +1,62 @@
+package org.raftbroker.systemtests.runner;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
+
+/** Faults of broker processes. Each method is a {@link Step.Action}. */
+final class BrokerFaults {
+  private static final int MIN_OUTAGE_MILLIS = 500;
+  private static final int MAX_OUTAGE_MILLIS = 2_000;
+
+  /** Some pauses are shorter than an election, and others are longer. */
+  private static final int MAX_PAUSE_MILLIS = 8_000;
+
+  private BrokerFaults() {}
+
+  static boolean kill(Testbed testbed, Random random) throws InterruptedException {
+    int victim = testbed.brokers().pick(random);
+    testbed.report.say("killing node n" + victim);
+    testbed.cluster().node(victim).kill();
+    Thread.sleep(random.nextInt(MIN_OUTAGE_MILLIS, MAX_OUTAGE_MILLIS)); // the outage
+    testbed.restart(victim);
+    return true;
+  }
+
+  static boolean killLeader(Testbed testbed, Random random) {
+    int shard = random.nextInt(testbed.cluster().shardsNow());
+    int victim = testbed.cluster().killLeader(shard);
+    testbed.report.say("killed n%s, the leader of shard %s".formatted(victim, shard));
+    testbed.restart(victim);
+    return true;
+  }
+
+  static boolean pause(Testbed testbed, Random random) throws InterruptedException {
+    BrokerProcess victim = testbed.cluster().node(testbed.brokers().pick(random));
+    int millis = random.nextInt(MIN_OUTAGE_MILLIS, MAX_PAUSE_MILLIS);
+    testbed.report.say("pausing %s for %s ms".formatted(victim.id(), millis));
+    victim.pause();
+    Thread.sleep(millis); // the outage
+    testbed.cluster().makeWhole();
+    return true;
+  }
+
+  /** Pauses all but one replica of a shard. Its publishes are stuck, so the check must fail. */
+  static boolean loseQuorum(Testbed testbed, Random random)
+      throws IOException, InterruptedException {
+    testbed.brokerctl().awaitHealthy();
+    int shard = random.nextInt(testbed.cluster().shardsNow());
+    List<Integer> victims = new ArrayList<>(testbed.brokers().holdersOf(shard));
+    victims.remove(random.nextInt(victims.size()));
+    testbed.report.say("pausing nodes %s, a majority of shard %s".formatted(victims, shard));
+    victims.forEach(n -> testbed.cluster().node(n).pause());
+    Brokerctl.Result check = testbed.brokerctl().check();
+    testbed.report.require(
+        !check.succeeded(),
+        "brokerctl cluster --check succeeds without a quorum:\n" + check.output());
+    testbed.cluster().makeWhole();
+    return true;
+  }
+}

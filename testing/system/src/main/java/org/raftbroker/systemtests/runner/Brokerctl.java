@@ -1,0 +1,120 @@
+package org.raftbroker.systemtests.runner;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.raftbroker.systemtests.cluster.ServerProgram;
+
+/** Runs the real {@code bin/brokerctl} as an operator would. Thread-safe. */
+final class Brokerctl {
+  private static final String CLIENT = "application";
+  private static final String PROXY = "envoy";
+
+  private final List<String> connection = new ArrayList<>();
+
+  record Result(int exitCode, String output) {
+    boolean succeeded() {
+      return exitCode == 0;
+    }
+  }
+
+  /** Connects to the nodes directly, with a node's certificate if the cluster is secured. */
+  Brokerctl(List<String> addresses, Optional<Path> certificates) {
+    connection.add("--server=" + String.join(",", addresses));
+    certificates
+        .map(all -> all.resolve("nodes/n1"))
+        .ifPresent(
+            own ->
+                connection.addAll(
+                    List.of(
+                        "--tls-ca=" + own.resolve("ca.crt"),
+                        "--tls-cert=" + own.resolve("tls.crt"),
+                        "--tls-key=" + own.resolve("tls.key"))));
+  }
+
+  /**
+   * Creates the certificates of all nodes that a run can have, of the proxies and of the client.
+   */
+  static void createCertificates(Path directory) throws IOException, InterruptedException {
+    require(
+        List.of(
+            "certs",
+            directory.toString(),
+            "--cluster=systemtests",
+            "--node=n1",
+            "--node=n2",
+            "--node=n3",
+            "--node=n4",
+            "--client=" + CLIENT,
+            "--proxy=" + PROXY));
+  }
+
+  static Path clientCertificates(Path directory) {
+    return directory.resolve("clients").resolve(CLIENT);
+  }
+
+  static Path proxyCertificates(Path directory) {
+    return directory.resolve("proxies").resolve(PROXY);
+  }
+
+  void authorizeClient() throws IOException, InterruptedException {
+    run(
+        "permissions",
+        "grant",
+        "cert:" + CLIENT,
+        "publish,subscribe,fetch,reserve,consume,administer",
+        ">");
+  }
+
+  /** Runs a command that must succeed, and returns its output. */
+  String run(String... arguments) throws IOException, InterruptedException {
+    return require(connected(arguments));
+  }
+
+  /** Runs {@code brokerctl cluster --check}. */
+  Result check() throws IOException, InterruptedException {
+    return execute(connected("cluster", "--check"));
+  }
+
+  void awaitHealthy() {
+    Wait.until("brokerctl cluster --check succeeds", () -> check().succeeded());
+  }
+
+  private List<String> connected(String... arguments) {
+    return Stream.concat(connection.stream(), Stream.of(arguments)).toList();
+  }
+
+  private static String require(List<String> arguments) throws IOException, InterruptedException {
+    Result result = execute(arguments);
+    if (!result.succeeded()) {
+      throw new IllegalStateException(
+          "brokerctl %s exited with code %s: %s"
+              .formatted(String.join(" ", arguments), result.exitCode, result.output));
+    }
+    return result.output;
+  }
+
+  private static Result execute(List<String> arguments) throws IOException, InterruptedException {
+    ProcessBuilder builder =
+        new ProcessBuilder(ServerProgram.launcher().resolveSibling("brokerctl").toString());
+    builder.command().addAll(arguments);
+    Path output = Files.createTempFile("raftbroker-brokerctl", ".log");
+    Process process = builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
+    try {
+      if (!process.waitFor(Wait.BOUND.toSeconds(), TimeUnit.SECONDS)) {
+        throw new IllegalStateException(
+            "brokerctl %s did not exit: %s"
+                .formatted(String.join(" ", arguments), Files.readString(output)));
+      }
+      return new Result(process.exitValue(), Files.readString(output).strip());
+    } finally {
+      process.destroyForcibly();
+      Files.delete(output);
+    }
+  }
+}

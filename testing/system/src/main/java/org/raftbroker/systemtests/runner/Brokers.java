@@ -1,0 +1,188 @@
+package org.raftbroker.systemtests.runner;
+
+import io.grpc.StatusRuntimeException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Random;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.proto.admin.ChangeClusterRequest;
+import org.raftbroker.proto.admin.Replica;
+import org.raftbroker.systemtests.Command;
+import org.raftbroker.systemtests.LoopDisk;
+import org.raftbroker.systemtests.PoweredCluster;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClusterSpec;
+import org.raftbroker.systemtests.cluster.DirectoryTree;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodePlace;
+import org.raftbroker.systemtests.cluster.ServerProgram;
+
+/** The broker nodes of a testbed, with their disks and their release. One thread at a time. */
+final class Brokers {
+  private static final int INITIAL_NODES = 3;
+  private static final int SMALL_DISK_MIB = 1024;
+  private static final Duration CALL_DEADLINE = Duration.ofSeconds(20);
+
+  private final Testbed testbed;
+  private final NodeSettings settings;
+  private final LocalCluster cluster;
+  private final @Nullable PoweredCluster power;
+  private boolean runsPreviousRelease;
+
+  /** Starts the nodes, which the testbed closes. */
+  Brokers(Testbed testbed, NodeSettings settings, Random random) {
+    this.testbed = testbed;
+    this.settings = settings;
+    this.runsPreviousRelease = testbed.plan.operations.contains(Operation.UPGRADE);
+    Path launcher = runsPreviousRelease ? previousRelease() : ServerProgram.launcher();
+    IntFunction<String> yaml = runsPreviousRelease ? settings::ofPreviousRelease : settings::of;
+    ClusterSpec spec = new ClusterSpec(INITIAL_NODES, testbed.plan.shards, "");
+    Function<UnaryOperator<NodePlace>, LocalCluster> starter =
+        onDisk ->
+            LocalCluster.startBuild(
+                launcher, spec, testbed.directory, testbed.logs(), onDisk, yaml);
+    if (testbed.plan.cutsPower()) {
+      power = testbed.own(new PoweredCluster(testbed.directory, testbed.logs(), random, starter));
+      cluster = power.nodes();
+    } else {
+      power = null;
+      cluster = testbed.own(starter.apply(this::onOrdinaryDisk));
+    }
+  }
+
+  private static Path previousRelease() {
+    String script = ServerProgram.repository().resolve("testing/previous-release").toString();
+    return Path.of(Command.run(List.of(script)).strip(), "bin", "broker-server");
+  }
+
+  private NodePlace onOrdinaryDisk(NodePlace place) {
+    if (testbed.plan.leakChart == null) {
+      return place;
+    }
+    LoopDisk disk = LoopDisk.mountAt(place.dataDirectory(), SMALL_DISK_MIB);
+    testbed.<AutoCloseable>own(disk::unmount);
+    return place.withDataDirectory(disk.mount().resolve("data"));
+  }
+
+  LocalCluster cluster() {
+    return cluster;
+  }
+
+  /** Returns the nodes' power supply, which exists if the plan has power failures. */
+  PoweredCluster power() {
+    return Objects.requireNonNull(power);
+  }
+
+  /** Returns the numbers of all nodes. */
+  List<Integer> all() {
+    return IntStream.rangeClosed(1, cluster.size()).boxed().toList();
+  }
+
+  /** Returns a random node. A leak check spares node 1, because a restart would hide its leaks. */
+  int pick(Random random) {
+    return random.nextInt(testbed.plan.leakChart == null ? 1 : 2, cluster.size() + 1);
+  }
+
+  /** Returns the nodes that should have a replica of a shard. */
+  List<Integer> holdersOf(int shard) {
+    List<String> ids =
+        cluster.describeCluster(cluster.leaderOf(0)).getShards(shard).getReplicasList();
+    return all().stream().filter(n -> ids.contains(cluster.node(n).id())).toList();
+  }
+
+  /** Adds a node of this build, and waits until it is ready. */
+  void add() {
+    cluster.add(
+        power == null ? this::onOrdinaryDisk : power::onNewDisk, settings.of(cluster.size() + 1));
+  }
+
+  /** Kills a node, and gives it an empty disk. */
+  void killAndErase(int n) {
+    cluster.node(n).kill();
+    if (power == null) {
+      DirectoryTree.delete(cluster.node(n).place().dataDirectory());
+    } else {
+      power.replaceDisk(n);
+    }
+  }
+
+  boolean runsPreviousRelease() {
+    return runsPreviousRelease;
+  }
+
+  /** Performs a rolling restart with this build. */
+  void upgrade() {
+    for (int n : all()) {
+      BrokerProcess node = cluster.node(n);
+      node.terminate();
+      int exitCode = node.awaitEnd(Wait.BOUND);
+      testbed.report.require(
+          exitCode == 0, node.id() + " exited with code " + exitCode + " after SIGTERM");
+      node.install(ServerProgram.launcher());
+      cluster.configure(n, settings.of(n));
+      testbed.restart(n);
+      cluster.awaitWhole();
+    }
+    runsPreviousRelease = false;
+  }
+
+  /** Starts a split. The request is idempotent, and fails while shard 0 has no leader. */
+  void requestSplit(int shards) {
+    ChangeClusterRequest split = ChangeClusterRequest.newBuilder().setSplit(shards).build();
+    Awaitility.await("the cluster accepts the split")
+        .atMost(Wait.BOUND)
+        .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
+        .until(
+            () ->
+                cluster.client(1).admin(CALL_DEADLINE).changeCluster(split).getTargetShards()
+                    == shards);
+  }
+
+  /** Waits until all shards exist, and every replica has deleted the subjects of other shards. */
+  void awaitSplit(int shards) {
+    Wait.until(
+        shards + " shards are pruned",
+        () -> {
+          List<Replica> replicas = replicas();
+          return replicas.size() == shards * INITIAL_NODES
+              && replicas.stream().noneMatch(Replica::getPruning);
+        });
+    cluster.awaitWhole();
+  }
+
+  void awaitArchived() {
+    Wait.until(
+        "the archive backlog is empty",
+        () -> {
+          List<Replica> replicas = replicas();
+          return !replicas.isEmpty()
+              && replicas.stream().allMatch(replica -> replica.getArchiveBacklogMessages() == 0);
+        });
+  }
+
+  /** Returns the replicas of all nodes that respond. */
+  List<Replica> replicas() {
+    return all().stream().flatMap(n -> cluster.replicas(n).stream()).toList();
+  }
+
+  /** Returns the log lines about quarantined replicas. No fault of the runner justifies one. */
+  List<String> quarantines() {
+    return all().stream()
+        .flatMap(
+            n ->
+                cluster
+                    .node(n)
+                    .log()
+                    .lines()
+                    .filter(line -> line.contains("replica taken out of service"))
+                    .map(line -> "n" + n + ": " + line))
+        .toList();
+  }
+}

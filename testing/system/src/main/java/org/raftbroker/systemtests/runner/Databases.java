@@ -1,0 +1,121 @@
+package org.raftbroker.systemtests.runner;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import org.raftbroker.localservers.CassandraRing;
+import org.raftbroker.localservers.LocalPostgres;
+import org.raftbroker.localservers.PortBlock;
+
+/**
+ * A Cassandra cluster, and a PostgreSQL primary with an asynchronous standby. One thread at a time.
+ */
+final class Databases {
+  private static final String SETTINGS =
+      """
+      archive: {enabled: true}
+      cassandra: {contactPoints: '%s', replicationFactor: %s}
+      postgres: {url: 'jdbc:postgresql://127.0.0.1:%s,127.0.0.1:%s/%s', username: '%s', password: '%s'}
+      """;
+
+  final CassandraRing cassandra;
+
+  private final Testbed testbed;
+  private LocalPostgres primary;
+  private LocalPostgres standby;
+  private int markers;
+
+  /** Starts the servers, which the testbed closes. */
+  Databases(Testbed testbed) throws IOException, InterruptedException {
+    this.testbed = testbed;
+    int primaryPort = PortBlock.onePort();
+    int standbyPort = PortBlock.onePort();
+    LocalPostgres.start(home(primaryPort), primaryPort).close();
+    LocalPostgres.copyData(home(primaryPort), home(standbyPort));
+    primary = testbed.own(LocalPostgres.start(home(primaryPort), primaryPort));
+    standby = startStandby(standbyPort, primaryPort);
+    cassandra =
+        testbed.own(
+            CassandraRing.start(
+                testbed.directory.resolve("cassandra"), testbed.plan.cassandraNodes));
+  }
+
+  private Path home(int port) {
+    return testbed.directory.resolve("postgres-" + port);
+  }
+
+  private LocalPostgres startStandby(int port, int primaryPort) throws IOException {
+    return testbed.own(LocalPostgres.startStandby(home(port), port, primaryPort));
+  }
+
+  /** Returns the node settings, in YAML. */
+  String settings() {
+    LocalPostgres.Account account = primary.account();
+    return SETTINGS.formatted(
+        String.join(",", cassandra.contactPoints()),
+        cassandra.size(),
+        primary.port(),
+        standby.port(),
+        account.database(),
+        account.user(),
+        account.password());
+  }
+
+  /**
+   * Kills the primary, promotes a standby that lacks the last commits, and waits until the brokers
+   * have written the lost rows again. The old primary becomes the new standby.
+   */
+  void failOver() throws IOException, SQLException {
+    String replicated = publishMarker();
+    Wait.until("the standby has " + replicated, () -> hasSubject(standby, replicated));
+    standby.close();
+    String lost = publishMarker();
+    Wait.until("the catalog has " + lost, () -> hasSubject(primary, lost));
+    primary.kill();
+
+    int oldPort = primary.port();
+    int newPort = standby.port();
+    LocalPostgres.copyData(home(newPort), home(oldPort));
+    primary = startStandby(newPort, oldPort);
+    if (hasSubject(primary, lost)) {
+      throw new IllegalStateException("the standby should lack " + lost);
+    }
+    primary.promote();
+    standby = startStandby(oldPort, newPort);
+    testbed.report.say("promoted a PostgreSQL standby that lacks the subject " + lost);
+    Wait.until("the new primary's catalog has " + lost, () -> hasSubject(primary, lost));
+  }
+
+  /** Publishes to a new subject, and returns it. No later publish can repair the subject's row. */
+  String publishMarker() {
+    markers++;
+    String subject = "marker." + markers;
+    testbed.client().publish(subject, ByteString.copyFromUtf8(subject)).join();
+    return subject;
+  }
+
+  private static boolean hasSubject(LocalPostgres server, String subject) throws SQLException {
+    return count(server, "SELECT count(*) FROM raftbroker.subjects WHERE name = '" + subject + "'")
+        > 0;
+  }
+
+  /** Runs a query that returns one number. */
+  static long count(LocalPostgres server, String query) throws SQLException {
+    try (Connection connection = DriverManager.getConnection(urlWithLogin(server));
+        Statement statement = connection.createStatement();
+        ResultSet row = statement.executeQuery(query)) {
+      row.next();
+      return row.getLong(1);
+    }
+  }
+
+  static String urlWithLogin(LocalPostgres server) {
+    return "%s?user=%s&password=%s"
+        .formatted(server.jdbcUrl(), server.account().user(), server.account().password());
+  }
+}

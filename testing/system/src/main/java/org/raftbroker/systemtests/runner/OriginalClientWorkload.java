@@ -1,0 +1,170 @@
+package org.raftbroker.systemtests.runner;
+
+import com.google.protobuf.ByteString;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.StreamObserver;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.load.Pace;
+import org.raftbroker.systemtests.load.Retry;
+import org.raftbroker.systemtests.original.BrokerGrpc;
+import org.raftbroker.systemtests.original.FetchRequest;
+import org.raftbroker.systemtests.original.IncIdxRequest;
+import org.raftbroker.systemtests.original.MessageResponse;
+import org.raftbroker.systemtests.original.PublishRequest;
+import org.raftbroker.systemtests.original.SubscribeRequest;
+
+/**
+ * A client generated from the original contract: int32 IDs, no idempotency keys, and subscriptions
+ * that cannot resume. It never retries a publish, and subscribes again when its stream breaks.
+ */
+final class OriginalClientWorkload implements Workload {
+  private static final String SUBJECT = "original";
+  private static final int EXPIRATION_SECONDS = 86_400;
+  private static final int RESERVE_EVERY = 10;
+  private static final Duration DEADLINE = Duration.ofSeconds(4);
+  private static final Set<Status.Code> CAUSED_BY_FAULTS =
+      Set.of(
+          Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.RESOURCE_EXHAUSTED);
+
+  private final List<NodeClient> nodes;
+  private final OriginalHistory history = new OriginalHistory();
+  private final FutureTask<OriginalHistory> calls;
+  private volatile boolean stopped;
+  private volatile boolean subscribed;
+
+  // Only touched by the thread of `calls`, and by verify() after that has ended.
+  private int sent;
+  private int turn;
+
+  OriginalClientWorkload(Testbed testbed) {
+    nodes = testbed.nodeClients();
+    Pace pace = new Pace(testbed.plan.rate);
+    calls =
+        new FutureTask<>(
+            () -> {
+              while (!stopped) {
+                pace.await();
+                call();
+              }
+              return history;
+            });
+    new Thread(calls, "original-client").start();
+  }
+
+  /**
+   * Publishes one message and fetches it from another node. Moves on to that node after a failure.
+   */
+  private void call() {
+    if (!subscribed) {
+      subscribe();
+    }
+    String body = "message " + sent++;
+    try {
+      PublishRequest message =
+          PublishRequest.newBuilder()
+              .setSubject(SUBJECT)
+              .setBody(ByteString.copyFromUtf8(body))
+              .setExpirationSeconds(EXPIRATION_SECONDS)
+              .build();
+      int id = stub(turn, DEADLINE).publish(message).getId();
+      history.acknowledged(id, body);
+      history.fetched(id, fetch(turn + 1, id, DEADLINE));
+      if (sent % RESERVE_EVERY == 0) {
+        history.reserved(
+            stub(turn, DEADLINE)
+                .incIdx(IncIdxRequest.newBuilder().setSubject(SUBJECT).build())
+                .getNewIdx());
+      }
+    } catch (StatusRuntimeException e) {
+      if (!CAUSED_BY_FAULTS.contains(Retry.code(e.getStatus()))) {
+        throw e;
+      }
+      turn++;
+    }
+  }
+
+  private void subscribe() {
+    subscribed = true;
+    Consumer<String> stream = history.newStream();
+    BrokerGrpc.newStub(nodes.get(sent % nodes.size()).channel())
+        .subscribe(
+            SubscribeRequest.newBuilder().setSubject(SUBJECT).build(),
+            new StreamObserver<MessageResponse>() {
+              @Override
+              public void onNext(MessageResponse message) {
+                stream.accept(message.getBody().toStringUtf8());
+              }
+
+              @Override
+              public void onError(Throwable broken) {
+                subscribed = false;
+              }
+
+              @Override
+              public void onCompleted() {
+                subscribed = false;
+              }
+            });
+  }
+
+  private String fetch(int node, int id, Duration deadline) {
+    return stub(node, deadline)
+        .fetch(FetchRequest.newBuilder().setSubject(SUBJECT).setId(id).build())
+        .getBody()
+        .toStringUtf8();
+  }
+
+  private BrokerGrpc.BrokerBlockingStub stub(int node, Duration deadline) {
+    return BrokerGrpc.newBlockingStub(nodes.get(node % nodes.size()).channel())
+        .withDeadlineAfter(deadline);
+  }
+
+  @Override
+  public String name() {
+    return "original";
+  }
+
+  @Override
+  public long progress() {
+    return history.deliveries();
+  }
+
+  /** The client only ends early after an unexpected error, which {@link #verify} throws. */
+  @Override
+  public boolean isFinished() {
+    return calls.isDone();
+  }
+
+  @Override
+  public void stop() {
+    stopped = true;
+  }
+
+  @Override
+  public void verify(Report report)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    List<Integer> ids = calls.get(Wait.BOUND.toSeconds(), TimeUnit.SECONDS).ids();
+    for (int id : ids) {
+      history.fetched(id, fetch(id, id, Wait.BOUND));
+    }
+    history.violations().forEach(violation -> report.fail("original client: " + violation));
+    report.say(
+        "original: %s acknowledged and fetched, %s delivered"
+            .formatted(ids.size(), history.deliveries()));
+  }
+
+  @Override
+  public void close() {
+    stop();
+    calls.cancel(true);
+  }
+}

@@ -1,0 +1,100 @@
+package org.raftbroker.systemtests.runner;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** The life of one cluster: start, rounds of steps under load, and verification. */
+final class Run {
+  private final Plan plan;
+  private final Schedule schedule;
+  private final Report report;
+
+  Run(Plan plan, Schedule schedule, Report report) {
+    this.plan = plan;
+    this.schedule = schedule;
+    this.report = report;
+  }
+
+  /** Records all failures in the report, and stops every process that it has started. */
+  void execute(Path directory, Random random) {
+    try (Testbed testbed = new Testbed(plan, report, directory)) {
+      testbed.start(random);
+      try {
+        disturb(testbed);
+        verify(testbed);
+      } catch (Exception e) {
+        fail(e);
+        report.say(testbed.brokerctl().check().output());
+      }
+      if (!report.passed() && plan.cutsPower()) {
+        // The disks are in memory, and disappear with the testbed.
+        testbed.cluster().killAll();
+        testbed.brokers().power().copyDisks(testbed.brokers().all(), "at-the-end");
+      }
+    } catch (Exception e) {
+      fail(e);
+    }
+  }
+
+  private void fail(Exception failure) {
+    failure.printStackTrace(report.out());
+    report.fail(failure.toString().lines().findFirst().orElseThrow());
+  }
+
+  private void disturb(Testbed testbed) throws Exception {
+    try (HealthMonitor monitor = new HealthMonitor(testbed)) {
+      monitor.start();
+      awaitProgress(testbed);
+      Duration began = report.elapsed();
+      int rounds = 0;
+      do {
+        schedule.runRound(testbed);
+        rounds++;
+        report.say("round %s; progress %s".formatted(rounds, awaitProgress(testbed)));
+      } while (report.passed()
+          && !plan.isOver(rounds, report.elapsed().minus(began))
+          && testbed.workloads().stream().noneMatch(Workload::isFinished));
+    }
+  }
+
+  /** Waits until every workload has advanced, and returns how far each is. */
+  private static Map<String, Long> awaitProgress(Testbed testbed) {
+    Map<String, Long> progress = new TreeMap<>();
+    for (Workload workload : testbed.workloads()) {
+      long before = workload.progress();
+      Wait.until(
+          "the workload " + workload.name() + " advances",
+          () -> workload.isFinished() || workload.progress() > before);
+      progress.put(workload.name(), workload.progress());
+    }
+    return progress;
+  }
+
+  private void verify(Testbed testbed) throws Exception {
+    report.say("stopping the workloads");
+    testbed.workloads().forEach(Workload::stop);
+    testbed.cluster().awaitWhole();
+    for (Workload workload : testbed.workloads()) {
+      workload.verify(report);
+    }
+    if (plan.storage == Plan.Storage.DATABASES) {
+      testbed.brokers().awaitArchived();
+    }
+    testbed.brokers().quarantines().forEach(report::fail);
+    testbed.brokerctl().awaitHealthy();
+    Optional<LeakCheck> leaks = testbed.leaks();
+    if (leaks.isPresent()) {
+      leaks
+          .get()
+          .verify(
+              testbed.workloads(RetentionWorkload.class).stream()
+                  .map(RetentionWorkload::volume)
+                  .collect(Collectors.joining()));
+    }
+  }
+}

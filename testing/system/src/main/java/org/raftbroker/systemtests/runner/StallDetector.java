@@ -1,0 +1,43 @@
+package org.raftbroker.systemtests.runner;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** Decides whether health reports contradict the progress of one workload. Time is passed in. */
+final class StallDetector {
+  static final Duration STUCK_AFTER = Duration.ofSeconds(10);
+
+  /** After the cluster has recovered, leases must expire and clients must reconnect. */
+  static final Duration GRACE = Duration.ofSeconds(30);
+
+  private long progress = -1;
+  private Duration advancedAt = Duration.ZERO;
+  private @Nullable Duration healthySince;
+
+  /** Records the workload's counter. */
+  void progressed(long count, Duration now) {
+    if (count > progress) {
+      progress = count;
+      advancedAt = now;
+      healthySince = null;
+    }
+  }
+
+  boolean isStuck(Duration now) {
+    return now.minus(advancedAt).compareTo(STUCK_AFTER) >= 0;
+  }
+
+  /**
+   * Records a report, and returns whether all reports of a stall were healthy for {@link #GRACE}.
+   */
+  boolean contradicts(boolean healthy, Duration now) {
+    if (!healthy || !isStuck(now)) {
+      healthySince = null;
+      return false;
+    }
+    if (healthySince == null) {
+      healthySince = now;
+    }
+    return now.minus(healthySince).compareTo(GRACE) >= 0;
+  }
+}

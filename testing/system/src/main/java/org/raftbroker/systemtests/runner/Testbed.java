@@ -1,0 +1,211 @@
+package org.raftbroker.systemtests.runner;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.client.BrokerClient;
+import org.raftbroker.systemtests.LoopDisk;
+import org.raftbroker.systemtests.cluster.BrokerProcess;
+import org.raftbroker.systemtests.cluster.ClientAccess;
+import org.raftbroker.systemtests.cluster.EnvoyProcess;
+import org.raftbroker.systemtests.cluster.LocalCluster;
+import org.raftbroker.systemtests.cluster.NodeClient;
+import org.raftbroker.systemtests.disk.ForgetfulDisk;
+
+/**
+ * Everything that runs for one cluster: databases, brokers, proxies and workloads. One thread
+ * starts it; {@link Step.Lane} says which threads may use it afterwards. It also closes when the
+ * JVM exits.
+ */
+final class Testbed implements AutoCloseable {
+  private static final Duration CATCH_UP = Duration.ofSeconds(30);
+
+  final Plan plan;
+  final Report report;
+  final Path directory;
+
+  private final Deque<AutoCloseable> resources = new ConcurrentLinkedDeque<>();
+  private final List<Workload> workloads = new ArrayList<>();
+  private final List<NodeClient> nodeClients = new ArrayList<>();
+  private final Optional<LeakCheck> leaks;
+  private @Nullable Databases databases;
+  private @Nullable Brokers brokers;
+  private @Nullable Brokerctl brokerctl;
+  private @Nullable ClientAccess access;
+  private @Nullable BrokerClient client;
+
+  Testbed(Plan plan, Report report, Path directory) {
+    this.plan = plan;
+    this.report = report;
+    this.directory = directory;
+    this.leaks = Optional.ofNullable(plan.leakChart).map(chart -> new LeakCheck(chart, report));
+  }
+
+  /** Builds or downloads the tools that the plan needs, and returns what this machine lacks. */
+  static Optional<String> missingPrerequisite(Plan plan) {
+    if (plan.leakChart != null && !LoopDisk.isAvailable()) {
+      return Optional.of("root and loop devices");
+    }
+    if (plan.security == Plan.Security.ENVOY && EnvoyProcess.program().isEmpty()) {
+      return Optional.of("Envoy");
+    }
+    return plan.cutsPower() ? ForgetfulDisk.prepare() : Optional.empty();
+  }
+
+  /** Starts everything, and returns when the cluster is healthy and the workloads are running. */
+  void start(Random random) throws Exception {
+    Runtime.getRuntime().addShutdownHook(new Thread(this::close, "close-testbed"));
+    if (leaks.isPresent()) {
+      leaks.get().requireWritableChart();
+    }
+    Files.createDirectories(logs());
+    if (plan.storage == Plan.Storage.DATABASES) {
+      databases = new Databases(this);
+      report.say("the databases are ready");
+    }
+    Optional<Path> certificates =
+        Optional.of(directory.resolve("certs")).filter(path -> plan.security != Plan.Security.NONE);
+    if (certificates.isPresent()) {
+      Brokerctl.createCertificates(certificates.get());
+    }
+    NodeSettings settings =
+        new NodeSettings(plan, databases == null ? "" : databases.settings(), certificates);
+    brokers = new Brokers(this, settings, new Random(random.nextLong()));
+    List<String> addresses =
+        brokers.all().stream()
+            .map(n -> "127.0.0.1:" + cluster().node(n).place().grpcPort())
+            .toList();
+    brokerctl = new Brokerctl(addresses, certificates);
+    brokerctl.awaitHealthy();
+    if (certificates.isPresent()) {
+      brokerctl.authorizeClient();
+    }
+    access =
+        new ClientAccess(
+            plan.security == Plan.Security.ENVOY
+                ? startSidecars(certificates.orElseThrow())
+                : addresses,
+            certificates.map(Brokerctl::clientCertificates).orElse(null));
+    client = own(access.connect());
+    for (int n : brokers.all()) {
+      // The cluster's own clients reconnect as soon as a node is back, so prefer them.
+      nodeClients.add(certificates.isEmpty() ? cluster().client(n) : own(access.connectTo(n)));
+    }
+    report.say("the cluster is ready");
+    for (Workload.Kind kind : EnumSet.copyOf(plan.workloads)) {
+      kind.start(this, random.nextLong()).ifPresent(workload -> workloads.add(own(workload)));
+    }
+  }
+
+  private List<String> startSidecars(Path certificates) {
+    Path program = EnvoyProcess.program().orElseThrow();
+    List<String> addresses = new ArrayList<>();
+    for (int n : brokers().all()) {
+      Map<String, String> changes = new HashMap<>(EnvoyProcess.beside(cluster(), n));
+      changes.putAll(EnvoyProcess.securedBy(Brokerctl.proxyCertificates(certificates)));
+      String name = "envoy-" + n;
+      EnvoyProcess envoy =
+          own(
+              EnvoyProcess.start(
+                  program,
+                  "sidecar.yaml",
+                  cluster(),
+                  changes,
+                  directory.resolve(name),
+                  logs().resolve(name + ".log")));
+      addresses.add("127.0.0.1:" + envoy.port());
+    }
+    return addresses;
+  }
+
+  /** Closes a resource with the testbed, before all resources that were registered earlier. */
+  <T extends AutoCloseable> T own(T resource) {
+    resources.push(resource);
+    return resource;
+  }
+
+  Path logs() {
+    return directory.resolve("logs");
+  }
+
+  Brokers brokers() {
+    return Objects.requireNonNull(brokers);
+  }
+
+  LocalCluster cluster() {
+    return brokers().cluster();
+  }
+
+  Databases databases() {
+    return Objects.requireNonNull(databases);
+  }
+
+  Brokerctl brokerctl() {
+    return Objects.requireNonNull(brokerctl);
+  }
+
+  ClientAccess access() {
+    return Objects.requireNonNull(access);
+  }
+
+  /** Returns the Java client that all workloads share. */
+  BrokerClient client() {
+    return Objects.requireNonNull(client);
+  }
+
+  /** Returns an application's plain gRPC client for each initial node. */
+  List<NodeClient> nodeClients() {
+    return List.copyOf(nodeClients);
+  }
+
+  List<Workload> workloads() {
+    return List.copyOf(workloads);
+  }
+
+  <T> List<T> workloads(Class<T> type) {
+    return workloads.stream().filter(type::isInstance).map(type::cast).toList();
+  }
+
+  Optional<LeakCheck> leaks() {
+    return leaks;
+  }
+
+  /** Starts a node that is down, and waits until it is ready. */
+  void restart(int n) {
+    BrokerProcess node = cluster().node(n);
+    node.start();
+    try {
+      node.awaitReady(CATCH_UP);
+    } catch (IllegalStateException late) {
+      // An unthrottled publisher can leave a node no CPU time to catch up.
+      report.say(node.id() + " is not ready yet; pausing jobs: " + node.readiness().strip());
+      workloads(RetentionWorkload.class).forEach(jobs -> jobs.setPaused(true));
+      node.awaitReady(Wait.BOUND);
+      workloads(RetentionWorkload.class).forEach(jobs -> jobs.setPaused(false));
+    }
+    cluster().client(n).reconnectNow();
+    nodeClients.forEach(NodeClient::reconnectNow);
+  }
+
+  @Override
+  public synchronized void close() {
+    for (AutoCloseable resource = resources.poll(); resource != null; resource = resources.poll()) {
+      try {
+        resource.close();
+      } catch (Exception e) {
+        report.say("cleanup: " + e); // the remaining resources must still be closed
+      }
+    }
+  }
+}

@@ -1,0 +1,63 @@
+package org.raftbroker.systemtests.runner;
+
+import java.io.IOException;
+import java.util.Optional;
+
+/** Clients that run during all steps, and afterwards verify what they have seen. */
+interface Workload extends AutoCloseable {
+  enum Kind {
+    /** Unary and streaming publishers, fetchers and ID reservations. */
+    PUBLISH,
+    /** Adds live, resuming, replaying and slow subscribers to {@link #PUBLISH}. */
+    SUBSCRIBE,
+    WILDCARDS,
+    QUEUE,
+    /** {@link #QUEUE}, with handlers that write to the application's own PostgreSQL. */
+    EXACTLY_ONCE,
+    RETENTION,
+    ORIGINAL;
+
+    /** Starts the clients; empty if they are part of another workload. */
+    Optional<Workload> start(Testbed testbed, long seed) throws Exception {
+      return switch (this) {
+        case PUBLISH -> Optional.of(new PublishWorkload(testbed, seed));
+        case SUBSCRIBE -> Optional.empty();
+        case WILDCARDS -> Optional.of(new WildcardWorkload(testbed, seed));
+        case QUEUE, EXACTLY_ONCE ->
+            Optional.of(new QueueWorkload(testbed, this == EXACTLY_ONCE, seed));
+        case RETENTION -> Optional.of(new RetentionWorkload(testbed, seed));
+        case ORIGINAL -> Optional.of(new OriginalClientWorkload(testbed));
+      };
+    }
+
+    @Override
+    public String toString() {
+      return Plan.optionValue(this);
+    }
+  }
+
+  /** A workload with worker processes. */
+  interface WithWorkers extends Workload {
+    /** Kills the worker that has run longest, and starts another. */
+    void replaceOldestWorker() throws IOException;
+  }
+
+  String name();
+
+  /** Returns a count of completed work, which rises unless the workload is stuck. Any thread. */
+  long progress();
+
+  /** Returns whether it has no more work, which ends the run. Any thread. */
+  default boolean isFinished() {
+    return false;
+  }
+
+  /** Stops producing new work. */
+  void stop();
+
+  /** Waits for the remaining work, and reports violations. All nodes are running. */
+  void verify(Report report) throws Exception;
+
+  @Override
+  void close();
+}
