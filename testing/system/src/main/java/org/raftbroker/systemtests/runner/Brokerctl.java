@@ -3,6 +3,7 @@ package org.raftbroker.systemtests.runner;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -12,6 +13,9 @@ import org.raftbroker.systemtests.cluster.ServerProgram;
 
 /** Runs the real {@code bin/brokerctl} as an operator would. Thread-safe. */
 final class Brokerctl {
+  /** The default is too short for a new JVM's TLS handshakes while the CPUs are saturated. */
+  private static final Duration CALL_TIMEOUT = Duration.ofMinutes(1);
+
   private static final String CLIENT = "application";
   private static final String PROXY = "envoy";
 
@@ -73,7 +77,9 @@ final class Brokerctl {
 
   /** Runs a command that must succeed, and returns its output. */
   String run(String... arguments) throws IOException, InterruptedException {
-    return require(connected(arguments));
+    List<String> all = new ArrayList<>(connected(arguments));
+    all.add(0, "--timeout=" + CALL_TIMEOUT.toSeconds() + "s");
+    return require(all);
   }
 
   /** Runs {@code brokerctl cluster --check}. */
@@ -93,8 +99,8 @@ final class Brokerctl {
     Result result = execute(arguments);
     if (!result.succeeded()) {
       throw new IllegalStateException(
-          "brokerctl %s exited with code %s: %s"
-              .formatted(String.join(" ", arguments), result.exitCode, result.output));
+          "brokerctl exited with code %s: %s%narguments: %s"
+              .formatted(result.exitCode, result.output, arguments));
     }
     return result.output;
   }
