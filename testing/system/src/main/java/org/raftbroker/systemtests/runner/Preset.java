@@ -49,7 +49,7 @@ enum Preset {
       """,
       """
       archive:
-        interval: 1s
+        localRetention: 10s
       """);
 
   private final String options;
