@@ -162,8 +162,8 @@ final class ShardArchiver {
           .addKeyValue("archivedIndex", state.archivedIndex())
           .log("catalog was behind the log and has been resynchronized");
     }
-    if (isUnclaimed) { // only now, because the resynchronization has rejected another cluster's
-      // rows
+    // Claimed last, so that the resynchronization can reject another cluster's rows first.
+    if (isUnclaimed) {
       catalog.claim(archiveId);
     }
     nextCatalogCheckNanos = context.nanoTime() + CATALOG_CHECK_NANOS;

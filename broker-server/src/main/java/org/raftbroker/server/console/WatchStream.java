@@ -46,7 +46,24 @@ final class WatchStream {
       } while (end == null);
       event(page, "end", end);
     } finally {
-      subscription.cancel("the page stopped watching", null);
+      cancel();
+    }
+  }
+
+  /**
+   * Cancels the subscription and reads it to its end. gRPC frees the buffer of a message that has
+   * already arrived only when it is read (https://github.com/grpc/grpc-java/issues/12355).
+   */
+  private void cancel() {
+    subscription.cancel("the page stopped watching", null);
+    try {
+      while (subscription.hasNext()) {
+        subscription.read();
+      }
+    } catch (StatusException ended) {
+      // Expected: this is how a cancelled call ends.
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 
