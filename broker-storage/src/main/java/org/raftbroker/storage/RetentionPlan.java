@@ -47,7 +47,9 @@ public record RetentionPlan(long upToId, boolean forgets) {
     }
     // An expired subject is purged first, and forgotten once the archive has removed its rows.
     boolean isAboutToBeForgotten =
-        state.hasExpiredInBothTiers(nowMillis) && isOver(policy.forgetAfterSeconds(), idleMillis);
+        state.hasExpiredInBothTiers(nowMillis)
+            && isOver(policy.forgetAfterSeconds(), idleMillis)
+            && !isNeeded(known.subject(), state, groups);
     if (isAboutToBeForgotten
         || isOver(known.settings().orElse(policy.limits()).maxAgeSeconds(), idleMillis)) {
       return new RetentionPlan(state.lastId(), false);

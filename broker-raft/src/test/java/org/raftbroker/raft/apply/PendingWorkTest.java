@@ -23,6 +23,7 @@ import org.raftbroker.group.Group;
 import org.raftbroker.group.Pending;
 import org.raftbroker.group.Progress;
 import org.raftbroker.group.Step;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.SettingsChange;
@@ -39,14 +40,19 @@ import org.raftbroker.raft.command.Command.AppendBatch;
 import org.raftbroker.raft.command.Command.ApplyRetention;
 import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
+import org.raftbroker.raft.command.Command.Evict;
 import org.raftbroker.raft.command.Command.Expire;
+import org.raftbroker.raft.command.Command.MarkArchived;
+import org.raftbroker.raft.command.Command.OpenArchive;
 import org.raftbroker.raft.command.Command.PurgeSubject;
+import org.raftbroker.raft.command.Command.RaiseLevel;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.ReserveIds;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
@@ -189,6 +195,28 @@ final class PendingWorkTest {
 
     assertThat(reader.groups("", 1).get(0).progress()).isEqualTo(new Progress(0, 2, 0, 0, 0, null));
     assertThat(reader.stored(JOB, 1, 99)).isEmpty();
+  }
+
+  @Test
+  void aResentDeadLetterKeepsAnIdleSubjectOfTheColdTier() {
+    Group group = group("g", false, 0);
+    apply(new OpenArchive(1));
+    apply(new RaiseLevel(FeatureLevel.ISOLATION));
+    apply(
+        new ReplaceRetention(1, List.of(CLEANS_UP)),
+        new ReplaceGroup("g", 0, group),
+        publish(JOB, 0));
+    var letter = LogDeadLetter.newBuilder().setSubject(JOB.name()).setId(1).setAttempts(1).build();
+    apply(new AdvanceGroup("g", group.epoch(), List.of(Step.deadLetter(letter))));
+    apply(new MarkArchived(store.appliedIndex()));
+    apply(new Evict(JOB, 1, 1, EvictedRange.of(reader.stored(JOB, 1, 99))));
+    apply(new ApplyRetention(SUBJECTS));
+    apply(new AdvanceGroup("g", group.epoch(), List.of(Step.resend(JOB, 1, 0))));
+
+    nowMillis += 60_000;
+    apply(new ApplyRetention(SUBJECTS));
+
+    assertThat(reader.resent(group, JOB, 2, 2)).isNotNull();
   }
 
   @Test
