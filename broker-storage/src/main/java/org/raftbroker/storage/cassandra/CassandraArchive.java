@@ -65,8 +65,9 @@ public final class CassandraArchive implements Archive {
   }
 
   /**
-   * Begins to connect, and returns at once. Until there is a connection, all futures fail with the
-   * reason; connecting is retried until {@link #close()}.
+   * Begins to connect, and returns at once. Reads for clients wait for the first attempt.
+   * Otherwise, without a connection, all futures fail with the reason; connecting is retried until
+   * {@link #close()}.
    *
    * @param owner called before each check of the keyspace, on any thread; must not block
    */
@@ -222,13 +223,13 @@ public final class CassandraArchive implements Archive {
 
   @Override
   public CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
-    return reads.message(subject, id);
+    return connection.<@Nullable StoredMessage>afterFirstAttempt(() -> reads.message(subject, id));
   }
 
   @Override
   public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, long toId, int maxBytes) {
-    return reads.read(subject, fromId, toId, maxBytes);
+    return connection.afterFirstAttempt(() -> reads.read(subject, fromId, toId, maxBytes));
   }
 
   @Override
@@ -240,7 +241,8 @@ public final class CassandraArchive implements Archive {
   @Override
   public CompletableFuture<Long> firstIdAtOrAfter(
       Subject subject, long fromId, long toId, long timeMillis) {
-    return reads.firstIdAtOrAfter(subject, fromId, toId, timeMillis);
+    return connection.afterFirstAttempt(
+        () -> reads.firstIdAtOrAfter(subject, fromId, toId, timeMillis));
   }
 
   @Override

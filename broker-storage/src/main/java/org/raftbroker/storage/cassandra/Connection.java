@@ -41,6 +41,7 @@ final class Connection implements AutoCloseable {
   private volatile @Nullable Connected connected;
   private volatile ArchiveException whyNot;
   private volatile @Nullable String replicationShortfall;
+  private volatile boolean isStarting = true;
 
   // Guarded by this.
   private boolean closed;
@@ -87,6 +88,26 @@ final class Connection implements AutoCloseable {
   /** Checks the keyspace now, and completes once it can be used. */
   CompletableFuture<Void> refresh() {
     return CompletableFuture.runAsync(this::check, connecting);
+  }
+
+  /**
+   * Starts a request once the first attempt to connect has succeeded or failed. A node is ready
+   * before then, and its clients should not see errors after every restart.
+   */
+  <T extends @Nullable Object> CompletableFuture<T> afterFirstAttempt(
+      Supplier<CompletableFuture<T>> request) {
+    if (!isStarting) {
+      return request.get();
+    }
+    return CompletableFuture.runAsync(this::checkIfStarting, connecting)
+        .handle((done, failure) -> request) // which reports a failed attempt itself
+        .thenCompose(Supplier::get);
+  }
+
+  private void checkIfStarting() {
+    if (isStarting) {
+      check();
+    }
   }
 
   /** Returns the feature level of the tables; 0 without a connection. */
@@ -172,6 +193,7 @@ final class Connection implements AutoCloseable {
   private synchronized void publish(Connected found) {
     if (!closed && !found.equals(connected)) {
       connected = found;
+      isStarting = false;
       whyNot = new ArchiveException(config.where() + " is being reconnected; try again");
       outage.over();
       log.atInfo()
@@ -185,6 +207,7 @@ final class Connection implements AutoCloseable {
     if (!closed) {
       whyNot = failure;
     }
+    isStarting = false;
     return failure;
   }
 
@@ -194,6 +217,7 @@ final class Connection implements AutoCloseable {
     CqlSession last;
     synchronized (this) {
       closed = true;
+      isStarting = false;
       last = session;
       whyNot = new ArchiveException("the archive is closed");
       connected = null;

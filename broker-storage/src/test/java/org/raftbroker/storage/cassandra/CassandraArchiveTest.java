@@ -256,6 +256,16 @@ final class CassandraArchiveTest {
     }
   }
 
+  /** A restarted node used to fail reads during its first seconds, although it was ready. */
+  @Test
+  void aReadWaitsForTheFirstConnection() {
+    var owner = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 1);
+    try (CassandraArchive starting =
+        CassandraArchive.connect(config, () -> owner, SystemScheduler.create("test", 1))) {
+      assertThat(starting.message(new Subject("any"), 1)).succeedsWithin(Duration.ofMinutes(1));
+    }
+  }
+
   /** A broker that first met one of three nodes used to create a keyspace with one replica. */
   @Test
   void neverGuessesALowerReplicationFactor(CassandraServer server) {
