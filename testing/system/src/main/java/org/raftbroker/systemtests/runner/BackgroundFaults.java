@@ -27,7 +27,7 @@ final class BackgroundFaults {
     RetentionWorkload jobs = testbed.workloads(RetentionWorkload.class).get(0);
     testbed.report.say("all handlers fail");
     jobs.setFailing(true);
-    Thread.sleep(OUTAGE.toMillis());
+    Thread.sleep(OUTAGE.toMillis()); // the outage
     jobs.setFailing(false);
     return true;
   }

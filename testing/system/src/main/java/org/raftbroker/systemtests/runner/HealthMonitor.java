@@ -31,7 +31,7 @@ final class HealthMonitor implements AutoCloseable {
   private void watch() {
     try {
       while (!Thread.interrupted()) {
-        Thread.sleep(PERIOD.toMillis());
+        Thread.sleep(PERIOD.toMillis()); // the sampling interval
         observe();
       }
     } catch (InterruptedException closed) {
