@@ -55,18 +55,27 @@ final class LocalReplica implements ShardQueries {
     this.reader = reader;
     this.shared = shared;
     this.archive = new ArchiveReads(this, reader, shared);
-    // The timeout is needed because a barrier that no majority confirms would block all later ones.
+
     ReadIndex index =
         new ReadIndex(shared.selfId(), log, member -> shared.peers().replica(member, number));
-    this.barriers =
-        new ReadBarriers(
-            shared.timer(),
-            () ->
+    this.barriers = new ReadBarriers(shared.timer(), () -> catchUp(index));
+  }
+
+  /** Has timeouts, because a barrier that never completes would block all later barriers. */
+  private CompletableFuture<Void> catchUp(ReadIndex index) {
+    Duration timeout = Duration.ofMillis(shared.leaderlessPatienceMillis());
+    return shared
+        .timer()
+        .within(timeout, index.find())
+        .thenCompose(
+            committed ->
                 shared
                     .timer()
-                    .within(
-                        Duration.ofMillis(shared.leaderlessPatienceMillis()),
-                        index.find().thenCompose(log::applied)));
+                    .within(timeout, log.applied(committed).copy())
+                    .exceptionally(
+                        timedOut -> {
+                          throw new ReplicaLagException(timedOut);
+                        }));
   }
 
   @Override
@@ -365,19 +374,31 @@ final class LocalReplica implements ShardQueries {
         .exceptionallyCompose(
             failure ->
                 log.problem() != null || shared.timer().nanoTime() - deadlineNanos > 0
-                    ? CompletableFuture.failedFuture(noAnswer())
+                    ? CompletableFuture.failedFuture(barrierError(failure))
                     : shared
                         .timer()
                         .after(OtherReplicas.PAUSE)
                         .thenCompose(paused -> barrierBy(deadlineNanos)));
   }
 
-  private BrokerException noAnswer() {
+  private BrokerException barrierError(Throwable failure) {
     String problem = log.problem();
+    if (problem == null && failure.getCause() instanceof ReplicaLagException) {
+      problem = "this replica of shard " + number + " lags behind its leader";
+    }
     return problem == null
         ? new BrokerException(
             Reason.NO_QUORUM,
             "no majority of shard " + number + " confirmed the newest state; retry later")
         : new BrokerException(Reason.REPLICA_UNAVAILABLE, problem + "; retry at another node");
+  }
+
+  /** A majority has confirmed the commit index, but this replica has not applied it in time. */
+  private static final class ReplicaLagException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    ReplicaLagException(Throwable cause) {
+      super(cause);
+    }
   }
 }

@@ -472,7 +472,8 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public CompletableFuture<Void> readBarrier() {
-    return anywhere(ShardQueries::readBarrier);
+    // While this node's replica serves, the caller's next read goes there, so no other will do.
+    return replica.serves() ? local.readBarrier() : anywhere(ShardQueries::readBarrier);
   }
 
   @Override

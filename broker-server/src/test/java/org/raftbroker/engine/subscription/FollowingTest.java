@@ -120,6 +120,16 @@ final class FollowingTest {
     assertThat(client.ids()).containsExactly(1, 2);
   }
 
+  /** A follower that was 3.5 s behind used to fail reads with NO_QUORUM in a healthy shard. */
+  @Test
+  void fetchAtALaggingReplicaIsServedByAnotherReplica() {
+    outside.serve(ORDERS, true);
+    outside.lag(ORDERS);
+    publish(ORDERS, 1);
+
+    assertThat(outside.shards.of(ORDERS).fetch(ORDERS, 1).join().id()).isEqualTo(1);
+  }
+
   @Test
   void reservedIdsAreLearntWithoutAMessage() {
     ReceivingClient client =

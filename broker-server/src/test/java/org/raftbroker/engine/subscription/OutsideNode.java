@@ -107,6 +107,11 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
     own.get(shards.of(subject).number()).applied.publish(messages).join();
   }
 
+  /** Keeps this node's own replica from reaching the commit index. */
+  void lag(Subject subject) {
+    own.get(shards.of(subject).number()).lags = true;
+  }
+
   /** Sets whether this node's own replica serves. */
   void serve(Subject subject, boolean serves) {
     int shard = shards.of(subject).number();
@@ -136,6 +141,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
     private final String nodeId;
     private final ReplicaOfOne applied;
     private volatile boolean serves;
+    private volatile boolean lags;
 
     OwnReplica(String nodeId, int number, Path directory) {
       this.nodeId = nodeId;
@@ -200,7 +206,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
 
     @Override
     public CompletableFuture<Void> applied(long index) {
-      return applied.readBarrier();
+      return lags ? new CompletableFuture<>() : applied.readBarrier();
     }
 
     @Override
