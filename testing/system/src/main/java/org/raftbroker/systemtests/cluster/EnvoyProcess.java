@@ -94,7 +94,7 @@ public final class EnvoyProcess implements AutoCloseable {
     if (!missing.isEmpty()) {
       throw new IllegalStateException(SOURCE + " does not have " + missing);
     }
-    process =
+    ProcessBuilder envoy =
         new ProcessBuilder(
                 program.toString(),
                 "--config-path",
@@ -106,8 +106,12 @@ public final class EnvoyProcess implements AutoCloseable {
                 "--disable-hot-restart",
                 "--reject-unknown-dynamic-fields")
             .redirectErrorStream(true)
-            .redirectOutput(log.toFile())
-            .start();
+            .redirectOutput(log.toFile());
+    if (System.getProperty("os.name").equals("Linux")) {
+      // Its own CPU share, as in a container; otherwise it competes with every client thread.
+      envoy.command().add(0, "setsid");
+    }
+    process = envoy.start();
   }
 
   /** Returns the program, if there is one for this machine; the first call may download it. */
