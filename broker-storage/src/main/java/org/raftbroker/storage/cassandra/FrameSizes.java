@@ -10,7 +10,6 @@ import org.raftbroker.message.Subject;
  */
 final class FrameSizes {
   private static final int MAX_SUBJECTS = 10_000;
-  private static final int FIRST_GUESS = 1024;
 
   /** The least recently used subject first. Guarded by itself. */
   private final Map<Subject, Integer> bytesBySubject = new LinkedHashMap<>(128, 0.75f, true);
@@ -19,7 +18,7 @@ final class FrameSizes {
   int rows(Subject subject, long wantedBytes) {
     long each;
     synchronized (bytesBySubject) {
-      each = bytesBySubject.getOrDefault(subject, FIRST_GUESS);
+      each = bytesBySubject.getOrDefault(subject, Buckets.INLINE_BYTES);
     }
     return (int) Math.max(1, Math.min(Buckets.BUCKET_IDS, (wantedBytes + each - 1) / each));
   }
