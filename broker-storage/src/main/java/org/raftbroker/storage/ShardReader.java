@@ -103,7 +103,7 @@ public interface ShardReader extends GroupView {
   List<KnownSubject> removalsDue(int limit);
 
   /** Returns subjects that have unreadable messages in the archive, in order of first use. */
-  List<KnownSubject> archiveRemovalsDue(int limit);
+  List<KnownSubject> archiveRemovalsDue(long afterNumber, int limit);
 
   /**
    * Returns subjects with messages that may outlive their maximum age, in order of first use.

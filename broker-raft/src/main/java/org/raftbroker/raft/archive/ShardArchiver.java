@@ -82,6 +82,9 @@ final class ShardArchiver {
   private long nextCatalogCheckNanos;
   private long nextRemovalNanos;
 
+  // The subject number after which removals continue, because busy subjects are always due.
+  private long removalCursor;
+
   /** A subject's newest message in a step. */
   private record LastMessage(long id, int checksum) {
     static LastMessage of(StoredMessage message) {
@@ -283,14 +286,15 @@ final class ShardArchiver {
     if (context.nanoTime() - nextRemovalNanos < 0) {
       return false;
     }
-    List<KnownSubject> page = reader.archiveRemovalsDue(MAX_REMOVALS);
+    List<KnownSubject> page = reader.archiveRemovalsDue(removalCursor, MAX_REMOVALS);
     List<KnownSubject> due =
         page.stream()
             .filter(known -> known.state().archiveRemovedId() < lastRemovableId(known))
             .toList();
     List<CompletableFuture<Long>> removals = new ArrayList<>();
     List<MarkRemoved> marks = new ArrayList<>();
-    boolean hasMore = !due.isEmpty() && page.size() == MAX_REMOVALS;
+    boolean hasMore = page.size() == MAX_REMOVALS;
+    long nextCursor = hasMore ? page.get(MAX_REMOVALS - 1).state().number() : 0;
     for (int i = 0; i < due.size(); i++) {
       while (removals.size() < Math.min(due.size(), i + CONCURRENT_REMOVALS)) {
         removals.add(startRemoval(due.get(removals.size())));
@@ -300,6 +304,7 @@ final class ShardArchiver {
       hasMore |= upToId < lastRemovableId(due.get(i));
     }
     context.proposals(shard).proposeAll(marks);
+    removalCursor = nextCursor;
     // The pause lets one tombstone cover many messages of a busy subject.
     nextRemovalNanos = context.nanoTime() + (hasMore ? 0 : config.interval().toNanos());
     return hasMore;

@@ -105,8 +105,8 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
-  public List<KnownSubject> archiveRemovalsDue(int limit) {
-    return read(reader -> reader.archiveRemovalsDue(limit));
+  public List<KnownSubject> archiveRemovalsDue(long afterNumber, int limit) {
+    return read(reader -> reader.archiveRemovalsDue(afterNumber, limit));
   }
 
   @Override

@@ -669,7 +669,7 @@ final class ArchivingTest {
           .until(
               () ->
                   node.shard(0).reader().removalsDue(1).isEmpty()
-                      && node.shard(0).reader().archiveRemovalsDue(1).isEmpty());
+                      && node.shard(0).reader().archiveRemovalsDue(0, 1).isEmpty());
     }
   }
 

@@ -139,18 +139,19 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public List<KnownSubject> removalsDue(int limit) {
-    return listed(Rows.REMOVAL, limit);
+    return listed(Rows.REMOVAL, 0, limit);
   }
 
   @Override
-  public List<KnownSubject> archiveRemovalsDue(int limit) {
-    return listed(archive().isTiered(level()) ? Rows.ARCHIVE_REMOVAL : Rows.REMOVAL, limit);
+  public List<KnownSubject> archiveRemovalsDue(long afterNumber, int limit) {
+    return listed(
+        archive().isTiered(level()) ? Rows.ARCHIVE_REMOVAL : Rows.REMOVAL, afterNumber + 1, limit);
   }
 
-  private List<KnownSubject> listed(byte tag, int limit) {
+  private List<KnownSubject> listed(byte tag, long fromNumber, int limit) {
     return named(
         tag,
-        0,
+        fromNumber,
         limit,
         (subject, row) -> {
           SubjectState state = subject(subject);
