@@ -12,6 +12,7 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveQuery;
+import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.LostRange;
 import org.raftbroker.storage.MessageRange;
@@ -45,7 +46,14 @@ final class ArchiveReads {
     if (query.expected().isEmpty() || query.fromId() > id) {
       return completedFuture(null);
     }
-    return SharedArchive.refusing(archive(subject).message(subject, id))
+    return SharedArchive.refusing(
+            archive(subject)
+                .message(subject, id)
+                .exceptionallyCompose(
+                    failure ->
+                        withoutDamaged(query, 1, failure)
+                            .<@Nullable StoredMessage>thenApply(
+                                read -> read.messages().stream().findAny().orElse(null))))
         .thenCompose(
             found ->
                 found != null || !query.expected().get(0).mustExistAt(now())
@@ -63,8 +71,23 @@ final class ArchiveReads {
       return completedFuture(new MessageRange(List.of(), query.toId()));
     }
     return SharedArchive.refusing(
-            archive(subject).read(subject, query.fromId(), query.toId(), maxBytes))
+            archive(subject)
+                .read(subject, query.fromId(), query.toId(), maxBytes)
+                .exceptionallyCompose(failure -> withoutDamaged(query, maxBytes, failure)))
         .thenCompose(response -> check(query, response));
+  }
+
+  /**
+   * Repeats a failed read up to a damaged message, which then counts as lost. If the log does not
+   * require that message, the failure stays, because the message would pass as expired.
+   */
+  private CompletableFuture<MessageRange> withoutDamaged(
+      ArchiveQuery query, int maxBytes, Throwable failure) {
+    return failure.getCause() instanceof DamagedMessageException damaged
+            && query.requires(damaged.id(), now())
+        ? archive(query.subject())
+            .readIntact(query.subject(), query.fromId(), damaged.id(), maxBytes)
+        : CompletableFuture.failedFuture(failure);
   }
 
   private CompletableFuture<MessageRange> check(ArchiveQuery query, MessageRange response) {

@@ -17,6 +17,9 @@ import org.raftbroker.message.Subject;
  * so any node may write a message again at any time.
  */
 public interface Archive extends AutoCloseable {
+  /** Most IDs that {@link #readIntact} searches without an index, which may be lost, too. */
+  int EXHAUSTIVE_IDS = 16_384;
+
   /**
    * Writes messages of any subjects. Completes when all of them can be read; after a failure, any
    * part of them may have been written. The archive limits how many writes are in progress at a
@@ -76,7 +79,10 @@ public interface Archive extends AutoCloseable {
    */
   CompletableFuture<MessageRange> read(Subject subject, long fromId, long toId, int maxBytes);
 
-  /** Works like {@link #read}, but omits a partially lost message instead of failing. */
+  /**
+   * Works like {@link #read}, but omits a message instead of failing with a {@link
+   * DamagedMessageException}.
+   */
   CompletableFuture<MessageRange> readIntact(Subject subject, long fromId, long toId, int maxBytes);
 
   /**

@@ -61,6 +61,18 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
         subject, fromId, Math.min(toId, lastId), fromId > lastId ? List.of() : expected);
   }
 
+  /** Returns whether an ID begins a later range, so that a read may cross a gap to reach it. */
+  public boolean followsGap(long id) {
+    return id > fromId && expected.stream().anyMatch(range -> range.fromId() == id);
+  }
+
+  /** Returns whether a response must contain an ID. */
+  public boolean requires(long id, long nowMillis) {
+    return expected.stream()
+        .anyMatch(
+            range -> range.fromId() <= id && id <= range.toId() && range.mustExistAt(nowMillis));
+  }
+
   /** Returns the messages that a response lacks, in ID order. */
   public List<LostRange> lost(MessageRange response, long nowMillis) {
     List<LostRange> lost = new ArrayList<>();

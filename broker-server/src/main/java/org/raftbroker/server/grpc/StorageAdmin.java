@@ -123,15 +123,29 @@ public record StorageAdmin(Shards shards, @Nullable Databases databases) {
               + "; IDs start at 1, and to_id must not be less than from_id",
           Map.of(ErrorStatus.FIELD, "range"));
     }
-    return SharedArchive.refusing(require().archive().readIntact(subject, fromId, toId, 1))
+    return skip(subject, fromId, toId, 0)
+        .thenApply(skipped -> SkipLostMessagesResponse.newBuilder().setSkipped(skipped).build());
+  }
+
+  /** Skips in steps that Cassandra can search exhaustively, and returns the total. */
+  private CompletableFuture<Long> skip(Subject subject, long fromId, long toId, long total) {
+    long endId = fromId + Math.min(toId - fromId, Archive.EXHAUSTIVE_IDS - 1);
+    return SharedArchive.refusing(require().archive().readIntact(subject, fromId, endId, 1))
         .thenCompose(
             found -> {
-              long lastLostId =
-                  found.messages().isEmpty() ? toId : found.messages().get(0).id() - 1;
-              return lastLostId < fromId
-                  ? CompletableFuture.completedFuture(0L)
-                  : shards.of(subject).skipLost(subject, fromId, lastLostId);
-            })
-        .thenApply(skipped -> SkipLostMessagesResponse.newBuilder().setSkipped(skipped).build());
+              boolean isAllLost = found.messages().isEmpty();
+              long lastLostId = isAllLost ? endId : found.messages().get(0).id() - 1;
+              if (lastLostId < fromId) {
+                return CompletableFuture.completedFuture(total);
+              }
+              return shards
+                  .of(subject)
+                  .skipLost(subject, fromId, lastLostId)
+                  .thenCompose(
+                      skipped ->
+                          isAllLost && skipped > 0 && endId < toId
+                              ? skip(subject, endId + 1, toId, total + skipped)
+                              : CompletableFuture.completedFuture(total + skipped));
+            });
   }
 }

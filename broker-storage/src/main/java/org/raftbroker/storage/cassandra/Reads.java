@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
-import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.MessageRange;
 
 /** Reads messages by id, by range, and by the time at which they were published. */
@@ -106,10 +107,26 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     if (inline != null) {
       byte[] frame = new byte[inline.remaining()];
       inline.get(frame);
-      return CompletableFuture.completedFuture(StoredMessage.ofFrame(subject, frame));
+      return CompletableFuture.completedFuture(frame)
+          .thenApply(bytes -> decode(subject, id, bytes));
     }
-    return largeFrame(subject, id, row.getInt(2))
-        .thenApply(frame -> StoredMessage.ofFrame(subject, frame));
+    return largeFrame(subject, id, row.getInt(2)).thenApply(frame -> decode(subject, id, frame));
+  }
+
+  private StoredMessage decode(Subject subject, long id, byte[] frame) {
+    StoredMessage message;
+    try {
+      message = StoredMessage.ofFrame(subject, frame);
+    } catch (IllegalStateException malformed) {
+      message = null;
+    }
+    if (message == null || message.id() != id) {
+      throw new DamagedMessageException(
+          id,
+          "%s has message %s of \"%s\" without a valid frame"
+              .formatted(config.where(), id, subject));
+    }
+    return message;
   }
 
   private CompletableFuture<byte[]> largeFrame(Subject subject, long id, int count) {
@@ -135,22 +152,14 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     Row row = rows.one();
     ByteBuffer bytes = row == null ? null : row.getByteBuffer(0);
     if (bytes == null) {
-      throw new IncompleteMessageException(
+      throw new DamagedMessageException(
+          id,
           String.format(
               "%s has message %s of \"%s\" without part %s, which was written before it; run"
                   + " nodetool repair %s",
               config.where(), id, subject, part, config.keyspace()));
     }
     return bytes;
-  }
-
-  /** A large message lacks one of its parts. */
-  private static final class IncompleteMessageException extends ArchiveException {
-    private static final long serialVersionUID = 1L;
-
-    IncompleteMessageException(String message) {
-      super(message);
-    }
   }
 
   private static String readOf(Subject subject) {
@@ -166,14 +175,16 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     private final Subject subject;
     private final long toId;
     private final int maxBytes;
-    private final boolean omitsIncomplete;
+    private final boolean isVerifying;
+    private final boolean usesIndex;
     private final List<StoredMessage> found = new ArrayList<>();
     private List<Long> knownBuckets = List.of();
     private long nextId;
     private long bytes;
 
-    Run(Subject subject, long fromId, long toId, int maxBytes, boolean omitsIncomplete) {
-      this.omitsIncomplete = omitsIncomplete;
+    Run(Subject subject, long fromId, long toId, int maxBytes, boolean isVerifying) {
+      this.isVerifying = isVerifying;
+      this.usesIndex = !isVerifying || toId - fromId >= Archive.EXHAUSTIVE_IDS;
       this.subject = subject;
       this.toId = toId;
       this.maxBytes = maxBytes;
@@ -207,7 +218,9 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
                           if (isFull() || page.size() == limit) {
                             return next();
                           }
-                          return page.isEmpty() ? skipTo(bucket + 1) : goTo(bucket + 1);
+                          return page.isEmpty() && usesIndex
+                              ? skipTo(bucket + 1)
+                              : goTo(bucket + 1);
                         });
               });
     }
@@ -246,7 +259,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     }
 
     private CompletableFuture<Void> omit(long id, Throwable failure) {
-      if (!omitsIncomplete || !(failure.getCause() instanceof IncompleteMessageException)) {
+      if (!isVerifying || !(failure.getCause() instanceof DamagedMessageException)) {
         return CompletableFuture.failedFuture(failure);
       }
       nextId = id + 1;

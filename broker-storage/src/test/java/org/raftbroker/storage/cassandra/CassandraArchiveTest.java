@@ -27,6 +27,7 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.RandomMessages;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.testservers.NeedsCassandra;
@@ -371,6 +372,38 @@ final class CassandraArchiveTest {
         .failsWithin(Duration.ofSeconds(20))
         .withThrowableThat()
         .withMessageContaining("message 1 of \"damaged\" without part 2");
+  }
+
+  /** A row without a frame used to be served as an empty message, and blocked its own repair. */
+  @ParameterizedTest
+  @ValueSource(strings = {"null", "0xffff"})
+  void aRowWithoutAValidFrameIsDamaged(String frame) {
+    Subject subject = new Subject("frame." + frame);
+    write(messages(subject, 1, 3));
+
+    session.execute(
+        "UPDATE %s.messages SET frame = %s WHERE subject = '%s' AND bucket = 0 AND id = 1"
+            .formatted(config.keyspace(), frame, subject));
+
+    assertThat(archive.message(subject, 1))
+        .failsWithin(Duration.ofSeconds(20))
+        .withThrowableThat()
+        .withCauseInstanceOf(DamagedMessageException.class);
+    assertSame(archive.readIntact(subject, 1, 3, ALL).join(), messages(subject, 2, 3), 3);
+  }
+
+  /** Skipping a lost bucket used to skip all later ones, too, if the index was lost as well. */
+  @Test
+  void findsMessagesWhoseIndexRowsAreLost() {
+    Subject subject = new Subject("unindexed");
+    List<StoredMessage> written = messages(subject, 5_000, 5_000);
+    write(written);
+
+    session.execute(
+        "DELETE FROM %s.buckets USING TIMESTAMP %s WHERE subject = 'unindexed' AND epoch = 0"
+            .formatted(config.keyspace(), Lifetime.NEVER_MICROS));
+
+    assertSame(archive.readIntact(subject, 1, 9_000, 1).join(), written, 5_000);
   }
 
   @Test
