@@ -8,6 +8,10 @@ public record LostRange(Subject subject, long fromId, long toId) {
     return toId - fromId + 1;
   }
 
+  public boolean overlaps(LostRange other) {
+    return subject.equals(other.subject) && fromId <= other.toId && other.fromId <= toId;
+  }
+
   @Override
   public String toString() {
     return (fromId == toId ? "message " + fromId : "messages " + fromId + " to " + toId)

@@ -1,6 +1,7 @@
 package org.raftbroker.raft.archive;
 
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.LostRange;
 
@@ -24,4 +25,15 @@ public record ArchiveStatus(
    * @param copiedBytes the size of those that the archive lacked, and that were copied
    */
   public record Progress(long verifiedBytes, long copiedBytes) {}
+
+  /** Returns this status with another loss, unless that is listed already. */
+  ArchiveStatus with(LostRange found) {
+    return lost.stream().anyMatch(found::overlaps)
+        ? this
+        : new ArchiveStatus(
+            shard,
+            resync,
+            Stream.concat(lost.stream(), Stream.of(found)).toList(),
+            lostMessages + found.messages());
+  }
 }

@@ -106,6 +106,9 @@ final class Resynchronizer {
   /** Starts a walk if the archive is behind. Call it before a new checkpoint hides that. */
   void check() {
     if (phase != Phase.IN_SYNC) {
+      if (lacksSample()) {
+        start();
+      }
       return;
     }
     ArchiveState state = reader.archive();
@@ -318,6 +321,10 @@ final class Resynchronizer {
   private void continueAfter(ArchiveQuery query, MessageRange response) {
     verifiedBytes += LocalBatch.size(response.messages());
     for (LostRange range : query.lost(response, context.nowMillis())) {
+      if (query.followsGap(range.fromId())) {
+        reading.put(query.subject(), range.fromId()); // a read from there needs no index row
+        return;
+      }
       if (lost.size() < MAX_LOST_RANGES) {
         lost.add(range);
       } else {
@@ -337,11 +344,12 @@ final class Resynchronizer {
       start();
       return StepResult.MORE;
     }
+    boolean hadLosses = !lost.isEmpty();
     if ((firstRepair != null && !areRepairsDurable()) || !isNothingLost()) {
       return StepResult.IDLE;
     }
-    if (unlistedLostMessages > 0) {
-      begin(Phase.EVICTED_RANGES);
+    if (hadLosses) {
+      start(); // more may be unlisted, or may have been lost while there was no checkpoint
       return StepResult.MORE;
     }
     setCheckpoint(OptionalLong.of(Math.max(writtenIndex, reader.archive().archivedIndex())));

@@ -150,11 +150,7 @@ public final class ShardTier {
     if (context.nanoTime() - readLossNanos > READ_LOSS_NANOS) {
       readLoss = null;
     }
-    status =
-        readLoss == null || walked.lostMessages() > 0
-            ? walked
-            : new ArchiveStatus(
-                shard.number(), walked.resync(), List.of(readLoss), readLoss.messages());
+    status = readLoss == null ? walked : walked.with(readLoss);
   }
 
   public ArchiveStatus status() {

@@ -1,5 +1,6 @@
 package org.raftbroker.simulation;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import java.time.Duration;
@@ -22,6 +23,7 @@ import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.DamagedMessageException;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
 
@@ -42,6 +44,7 @@ final class SimulatedArchive implements Archive {
     final StoredMessage message;
     final long writtenNanos;
     long lostUntilNanos;
+    boolean isDamaged;
 
     Row(StoredMessage message, long writtenNanos) {
       this.message = message;
@@ -75,6 +78,26 @@ final class SimulatedArchive implements Archive {
     if (world.chance(0.5)) {
       checkpoints.clear();
     }
+  }
+
+  /** Loses one row until the cluster rewrites it. */
+  void lose(Subject subject, long id) {
+    requireNonNull(of(subject).get(id)).lostUntilNanos = Long.MAX_VALUE;
+  }
+
+  /** Loses a part of one message until the cluster rewrites it. */
+  void damage(Subject subject, long id) {
+    lose(subject, id);
+    requireNonNull(of(subject).get(id)).isDamaged = true;
+  }
+
+  private MessageRange requireIntact(Subject subject, long fromId, MessageRange read) {
+    for (Row row : of(subject).subMap(fromId, read.completeTo() + 1).values()) {
+      if (row.isDamaged) {
+        throw new DamagedMessageException(row.message.id(), "a part is missing");
+      }
+    }
+    return read;
   }
 
   /** Returns the subjects that have rows. */
@@ -114,6 +137,7 @@ final class SimulatedArchive implements Archive {
                   of(message.subject())
                       .computeIfAbsent(message.id(), id -> new Row(message, world.nanos()));
               row.lostUntilNanos = 0;
+              row.isDamaged = false;
             }
           }
           return new Receipt(world.nanos(), outages);
@@ -178,13 +202,16 @@ final class SimulatedArchive implements Archive {
   @Override
   public CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     return this.<@Nullable StoredMessage>later(
-        () -> visible(subject, id, id).findAny().orElse(null));
+        () ->
+            requireIntact(subject, id, range(subject, id, id, 1)).messages().stream()
+                .findAny()
+                .orElse(null));
   }
 
   @Override
   public CompletableFuture<MessageRange> read(
       Subject subject, long fromId, long toId, int maxBytes) {
-    return later(() -> range(subject, fromId, toId, maxBytes));
+    return later(() -> requireIntact(subject, fromId, range(subject, fromId, toId, maxBytes)));
   }
 
   @Override

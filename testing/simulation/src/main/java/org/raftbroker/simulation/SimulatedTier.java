@@ -7,6 +7,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +31,7 @@ import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.LostRange;
 
 /**
  * Runs the real archiver, resynchronizer and evictor of each shard against a {@link
@@ -43,6 +45,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
   private final ArchiveConfig config;
   private final long budgetBytes;
   private final long enabledNanos;
+  private final Map<String, ShardTier> tiers = new TreeMap<>();
 
   SimulatedTier(World world) {
     this.world = world;
@@ -73,7 +76,16 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
             new NestedWait(process),
             this);
     ShardTier tier = new ShardTier(shard, context, process.main.tasks());
+    tiers.put(node.id + "-" + shard.number(), tier);
     world.after(ofMillis(1), () -> step(process, shard, tier));
+  }
+
+  /** Returns the losses that any node reports. */
+  List<LostRange> lost() {
+    return tiers.values().stream()
+        .flatMap(tier -> tier.status().lost().stream())
+        .distinct()
+        .toList();
   }
 
   private void step(SimulatedProcess process, ReplicatedShard shard, ShardTier tier) {

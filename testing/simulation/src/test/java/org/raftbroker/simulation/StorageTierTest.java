@@ -1,0 +1,164 @@
+package org.raftbroker.simulation;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Reason;
+import org.raftbroker.message.SettingsChange;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.command.Command.CreateSubject;
+import org.raftbroker.raft.command.Command.DeleteSubject;
+import org.raftbroker.storage.LostRange;
+
+/** Runs scripted faults of the archive on a simulated cluster with one shard. */
+final class StorageTierTest {
+  private static final Subject ORDERS = new Subject("orders");
+  private static final Subject INVOICES = new Subject("invoices");
+
+  private final World world = new World(2, line -> {});
+  private final ScratchDirectory directory = new ScratchDirectory();
+  private final Cluster cluster = new Cluster(world, directory.path, true);
+  private final SimulatedTier tier = requireNonNull(cluster.tier);
+  private int bodies;
+
+  @BeforeEach
+  void start() {
+    assertThat(cluster.shards()).as("shards of this seed").isOne();
+    cluster.nodes.forEach(Node::start);
+    await(() -> cluster.node("n1").stores().get(0).reader().archive().open());
+  }
+
+  @AfterEach
+  void close() {
+    cluster.close();
+    directory.close();
+  }
+
+  /** The archive used to count as in sync as soon as the known losses were resolved. */
+  @Test
+  void findsALossThatOccurredDuringAnotherLoss() {
+    publishAndEvict(INVOICES);
+    loseAnOrder();
+
+    tier.archive.lose(INVOICES, 1);
+    join(leader().skipLost(ORDERS, 2, 2));
+    world.run(ofSeconds(20));
+
+    assertThat(tier.lost()).containsExactly(new LostRange(INVOICES, 1, 1));
+  }
+
+  /** A loss that is not listed cannot be skipped. */
+  @Test
+  void listsALossThatAReadFindsDuringAnotherLoss() {
+    publishAndEvict(INVOICES);
+    loseAnOrder();
+
+    tier.archive.lose(INVOICES, 1);
+    assertLost(leader().fetch(INVOICES, 1));
+    world.run(ofSeconds(1));
+
+    assertThat(tier.lost())
+        .containsExactly(new LostRange(ORDERS, 2, 2), new LostRange(INVOICES, 1, 1));
+  }
+
+  /** It used to look like an outage, which no health check reported and no operator could skip. */
+  @Test
+  void aDamagedMessageIsLost() {
+    publishAndEvict(ORDERS);
+
+    tier.archive.damage(ORDERS, 2);
+
+    assertLost(leader().fetch(ORDERS, 2));
+    assertLost(leader().read(ORDERS, 2, 1 << 20, 0));
+    assertThat(join(leader().read(ORDERS, 1, 1 << 20, 0)).messages())
+        .extracting(StoredMessage::id)
+        .containsExactly(1L);
+    await(() -> tier.lost().contains(new LostRange(ORDERS, 2, 2)));
+  }
+
+  /** Each step used to take the oldest subjects, and busy ones always have something to remove. */
+  @Test
+  void busySubjectsDoNotStarveOtherRemovals() {
+    List<Subject> busy = IntStream.range(0, 256).mapToObj(i -> new Subject("busy." + i)).toList();
+    var lastOnly = new SettingsChange(null, null, 1L, null, null);
+    busy.forEach(subject -> join(leader().submit(new CreateSubject(subject, lastOnly))));
+    publishAndEvict(ORDERS);
+    keepPublishing(busy, 10);
+
+    join(leader().submit(new DeleteSubject(ORDERS)));
+    keepPublishing(busy, 30);
+
+    assertThat(tier.archive.subjects()).doesNotContain(ORDERS.name());
+  }
+
+  private void keepPublishing(List<Subject> subjects, int rounds) {
+    for (int round = 0; round < rounds; round++) {
+      publish(subjects);
+      world.run(ofMillis(50));
+    }
+  }
+
+  private void loseAnOrder() {
+    publishAndEvict(ORDERS);
+    tier.archive.lose(ORDERS, 2);
+    assertLost(leader().fetch(ORDERS, 2));
+    world.run(ofSeconds(20));
+    assertThat(tier.lost()).containsExactly(new LostRange(ORDERS, 2, 2));
+  }
+
+  private void publishAndEvict(Subject subject) {
+    publish(Collections.nCopies(3, subject));
+    await(() -> leader().reader().stored(subject, 1, 1).isEmpty());
+  }
+
+  private void publish(List<Subject> subjects) {
+    join(leader().publish(subjects.stream().map(this::message).toList()));
+  }
+
+  private NewMessage message(Subject subject) {
+    return new NewMessage(subject, ByteString.copyFromUtf8("m" + bodies++), 0, Map.of(), null);
+  }
+
+  private ReplicatedShard leader() {
+    return cluster.nodes.stream()
+        .map(node -> node.engine().shards.all().get(0))
+        .filter(ReplicatedShard::leads)
+        .findAny()
+        .orElseThrow();
+  }
+
+  private void assertLost(CompletableFuture<?> read) {
+    await(read::isDone);
+    assertThat(read)
+        .failsWithin(ofSeconds(0))
+        .withThrowableThat()
+        .havingCause()
+        .isInstanceOfSatisfying(
+            BrokerException.class, e -> assertThat(e.reason()).isEqualTo(Reason.MESSAGE_LOST));
+  }
+
+  private <T> T join(CompletableFuture<T> result) {
+    world.runWhile(() -> !result.isDone());
+    return result.join();
+  }
+
+  private void await(BooleanSupplier condition) {
+    assertThat(world.runUntil(ofSeconds(60), condition)).isTrue();
+  }
+}
