@@ -25,7 +25,7 @@ record DriverFailure(CassandraConfig config) {
    * Returns the failure of one request. The same problem gives the same message, so that it can be
    * logged once.
    *
-   * @param what the request, such as {@code a read of "orders"}
+   * @param what the request, such as {@code a read of messages}
    */
   ArchiveException of(String what, Throwable thrown) {
     Throwable cause = tellingCause(thrown);

@@ -20,9 +20,11 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
   /** Most buckets that one query of the index returns. */
   private static final int INDEX_ROWS = 64;
 
+  private static final String READ = "a read of messages";
+
   CompletableFuture<@Nullable StoredMessage> message(Subject subject, long id) {
     return requests
-        .send(readOf(subject), Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
+        .send(READ, Cql.SELECT_MESSAGE, subject.name(), Buckets.bucket(id), id)
         .thenCompose(
             rows -> {
               Row row = rows.one();
@@ -69,7 +71,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
     }
     long epoch = Buckets.epoch(from);
     return requests
-        .send(readOf(subject), Cql.SELECT_BUCKETS, subject.name(), epoch, from, to, limit)
+        .send(READ, Cql.SELECT_BUCKETS, subject.name(), epoch, from, to, limit)
         .thenCompose(
             rows -> {
               List<Long> found = new ArrayList<>();
@@ -92,7 +94,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       return CompletableFuture.completedFuture(OptionalLong.empty());
     }
     return requests
-        .send(readOf(subject), Cql.SELECT_EPOCH, subject.name(), from, to)
+        .send(READ, Cql.SELECT_EPOCH, subject.name(), from, to)
         .thenApply(
             rows -> {
               Row row = rows.one();
@@ -135,7 +137,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       int part = i;
       parts.add(
           requests
-              .send(readOf(subject), Cql.SELECT_PART, subject.name(), id, part)
+              .send(READ, Cql.SELECT_PART, subject.name(), id, part)
               .thenApply(rows -> part(subject, id, part, rows)));
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -160,10 +162,6 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
               config.where(), id, subject, part, config.keyspace()));
     }
     return bytes;
-  }
-
-  private static String readOf(Subject subject) {
-    return "a read of \"" + subject + "\"";
   }
 
   /**
@@ -200,7 +198,7 @@ record Reads(CassandraConfig config, Requests requests, FrameSizes sizes) {
       int limit = sizes.rows(subject, maxBytes - bytes);
       return requests
           .send(
-              readOf(subject),
+              READ,
               Cql.SELECT_MESSAGES,
               subject.name(),
               bucket,

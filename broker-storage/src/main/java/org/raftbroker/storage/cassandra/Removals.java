@@ -16,6 +16,8 @@ record Removals(Requests requests, Reads reads) {
   /** Most buckets that one call removes, because the archiver has other work, too. */
   private static final int MAX_BUCKETS = 64;
 
+  private static final String REMOVAL = "a removal of messages";
+
   CompletableFuture<Long> remove(
       Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis) {
     long first = Buckets.bucket(fromId);
@@ -56,7 +58,7 @@ record Removals(Requests requests, Reads reads) {
       boolean dropsIndex) {
     CompletableFuture<Void> remove(long bucket) {
       return requests
-          .send(what(), Cql.SELECT_PARTS, subject.name(), bucket, toId)
+          .send(REMOVAL, Cql.SELECT_PARTS, subject.name(), bucket, toId)
           .thenCompose(this::removeParts)
           .thenCompose(removed -> removeRows(bucket));
     }
@@ -70,7 +72,7 @@ record Removals(Requests requests, Reads reads) {
       }
       CompletableFuture<Void> removed =
           requests.sendAll(
-              what(),
+              REMOVAL,
               large,
               (connected, id) -> connected.bind(Cql.DELETE_PARTS, micros, subject.name(), id));
       return rows.hasMorePages()
@@ -99,11 +101,7 @@ record Removals(Requests requests, Reads reads) {
     }
 
     private CompletableFuture<Void> send(Cql statement, Object... values) {
-      return requests.send(what(), statement, values).thenAccept(rows -> {});
-    }
-
-    private String what() {
-      return "a removal from \"" + subject + "\"";
+      return requests.send(REMOVAL, statement, values).thenAccept(rows -> {});
     }
   }
 }

@@ -53,7 +53,8 @@ final class Requests {
   /**
    * Sends one statement.
    *
-   * @param what the request, for the message of a failure, such as {@code a read of "orders"}
+   * @param what the request, for the message of a failure, such as {@code a read of messages}. It
+   *     must not name a subject, because {@code /readyz} shows failures without authentication
    * @return fails only with {@link ArchiveException}; completes within the request timeout,
    *     including the wait in the queue
    */
