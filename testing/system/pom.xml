@@ -65,6 +65,10 @@
       </exclusions>
     </dependency>
     <dependency>
+      <groupId>org.apache.cassandra</groupId>
+      <artifactId>java-driver-core</artifactId>
+    </dependency>
+    <dependency>
       <!-- Of another system that testing/compare measures. -->
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
@@ -166,11 +170,6 @@
       <!-- Certificates for Envoy and its clients. -->
       <groupId>io.netty</groupId>
       <artifactId>netty-pkitesting</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.cassandra</groupId>
-      <artifactId>java-driver-core</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -31,9 +31,9 @@ final class Brokers {
   private static final Duration CALL_DEADLINE = Duration.ofSeconds(20);
 
   private final Testbed testbed;
-  private final NodeSettings settings;
   private final LocalCluster cluster;
   private final @Nullable PoweredCluster power;
+  private NodeSettings settings;
   private boolean runsPreviousRelease;
 
   /** Starts the nodes, which the testbed closes. */
@@ -131,6 +131,12 @@ final class Brokers {
       cluster.awaitWhole();
     }
     runsPreviousRelease = false;
+  }
+
+  /** Performs a rolling restart with this build and other storage settings. */
+  void changeStorage(String yaml) {
+    settings = new NodeSettings(settings.plan(), yaml, settings.certificates());
+    upgrade();
   }
 
   /** Starts a split. The request is idempotent, and fails while shard 0 has no leader. */

@@ -104,6 +104,12 @@ final class Databases {
         > 0;
   }
 
+  /** Returns the number of PostgreSQL rows that belong to subjects. */
+  long catalogRows() throws SQLException {
+    return count(primary, "SELECT count(*) FROM raftbroker.subjects")
+        + count(primary, "SELECT count(*) FROM raftbroker.reserved_ids");
+  }
+
   /** Runs a query that returns one number. */
   static long count(LocalPostgres server, String query) throws SQLException {
     try (Connection connection = DriverManager.getConnection(urlWithLogin(server));

@@ -3,7 +3,6 @@ package org.raftbroker.systemtests.runner;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.Callable;
@@ -68,11 +67,7 @@ public final class Runner implements Callable<Integer> {
       System.err.println("skipped: needs " + missing.get());
       return 3;
     }
-    // If this user is root, PostgreSQL runs as another user, who must be able to enter.
-    Path directory =
-        Files.createTempDirectory(
-            "raftbroker-run",
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwxr-xr-x")));
+    Path directory = Testbed.createDirectory();
     Report report = new Report(System.out);
     report.say("seed %s; logs and data in %s".formatted(plan.seed, directory));
     Random random = new Random(plan.seed);

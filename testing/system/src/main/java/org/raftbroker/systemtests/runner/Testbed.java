@@ -1,17 +1,19 @@
 package org.raftbroker.systemtests.runner;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
@@ -63,6 +65,14 @@ final class Testbed implements AutoCloseable {
     return plan.cutsPower() ? ForgetfulDisk.prepare() : Optional.empty();
   }
 
+  /** Creates a temporary directory for testbeds. */
+  static Path createDirectory() throws IOException {
+    // If this user is root, PostgreSQL runs as another user, who must be able to enter.
+    return Files.createTempDirectory(
+        "raftbroker-run",
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwxr-xr-x")));
+  }
+
   /** Starts everything, and returns when the cluster is healthy and the workloads are running. */
   void start(Random random) throws Exception {
     Runtime.getRuntime().addShutdownHook(new Thread(this::close, "close-testbed"));
@@ -103,7 +113,7 @@ final class Testbed implements AutoCloseable {
       nodeClients.add(certificates.isEmpty() ? cluster().client(n) : own(access.connectTo(n)));
     }
     report.say("the cluster is ready");
-    for (Workload.Kind kind : EnumSet.copyOf(plan.workloads)) {
+    for (Workload.Kind kind : new TreeSet<>(plan.workloads)) {
       kind.start(this, random.nextLong()).ifPresent(workload -> workloads.add(own(workload)));
     }
   }
@@ -127,6 +137,13 @@ final class Testbed implements AutoCloseable {
       addresses.add("127.0.0.1:" + envoy.port());
     }
     return addresses;
+  }
+
+  /** Starts the databases, and adds them to an embedded cluster with a rolling restart. */
+  void enableDatabases() throws IOException, InterruptedException {
+    databases = new Databases(this);
+    report.say("the databases are ready");
+    brokers().changeStorage(databases.settings());
   }
 
   /** Closes a resource with the testbed, before all resources that were registered earlier. */
@@ -179,6 +196,15 @@ final class Testbed implements AutoCloseable {
 
   Optional<LeakCheck> leaks() {
     return leaks;
+  }
+
+  /** Waits until no subject with the prefix has a local copy. */
+  void awaitEvicted(String prefix) {
+    Wait.until(
+        "the local copies are evicted",
+        Dataset.TIMEOUT,
+        () ->
+            client().subjects().list(prefix).allMatch(subject -> subject.getStoredMessages() == 0));
   }
 
   /** Starts a node that is down, and waits until it is ready. */
