@@ -53,8 +53,11 @@ final class ShardArchiver {
   /** Heap, in all shards together, for steps that wait until the archive has fsynced them. */
   private static final long MAX_UNSETTLED_BYTES = Runtime.getRuntime().maxMemory() / 8;
 
-  /** Most subjects from which one step removes messages. */
-  private static final int MAX_REMOVALS = 256;
+  /** Most subjects from which one step removes messages. A step costs about two log entries. */
+  private static final int MAX_REMOVALS = 4_096;
+
+  /** A step starts no further removals after this time, because copying waits for it. */
+  private static final long REMOVAL_STEP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   /** Each removal scans a partition, so more at a time would delay reads. */
   private static final int CONCURRENT_REMOVALS = 16;
@@ -293,15 +296,21 @@ final class ShardArchiver {
             .toList();
     List<CompletableFuture<Long>> removals = new ArrayList<>();
     List<MarkRemoved> marks = new ArrayList<>();
-    boolean hasMore = page.size() == MAX_REMOVALS;
+boolean hasMore = page.size() == MAX_REMOVALS;
     long nextCursor = hasMore ? page.get(MAX_REMOVALS - 1).state().number() : 0;
-    for (int i = 0; i < due.size(); i++) {
-      while (removals.size() < Math.min(due.size(), i + CONCURRENT_REMOVALS)) {
-        removals.add(startRemoval(due.get(removals.size())));
-      }
+    long deadlineNanos = context.nanoTime() + REMOVAL_STEP_NANOS;
+    due.stream().limit(CONCURRENT_REMOVALS).forEach(known -> removals.add(startRemoval(known)));
+    for (int i = 0; i < removals.size(); i++) {
       long upToId = ArchiveException.join(removals.get(i));
       marks.add(new MarkRemoved(due.get(i).subject(), upToId));
       hasMore |= upToId < lastRemovableId(due.get(i));
+      if (removals.size() < due.size() && context.nanoTime() - deadlineNanos < 0) {
+        removals.add(startRemoval(due.get(removals.size())));
+      }
+    }
+    if (removals.size() < due.size()) {
+      hasMore = true;
+      nextCursor = due.get(removals.size() - 1).state().number();
     }
     context.proposals(shard).proposeAll(marks);
     removalCursor = nextCursor;
