@@ -13,7 +13,8 @@ import org.raftbroker.proto.admin.RetentionPolicy;
  * One thread.
  */
 final class JobCost {
-  static final int FORGET_AFTER_SECONDS = 10;
+  /** Also the idempotency window, so it must exceed the time until a publish is retried. */
+  static final int FORGET_AFTER_SECONDS = 60;
 
   private static final int BODY_BYTES = 256;
   private static final int WORKER_CONCURRENCY = 1_000;
