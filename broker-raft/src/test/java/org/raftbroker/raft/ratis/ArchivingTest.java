@@ -140,6 +140,7 @@ final class ArchivingTest {
   private final List<Archiver> archivers = new ArrayList<>();
   private final AtomicReference<@Nullable CrashPoint> crashAt = new AtomicReference<>();
   private volatile long searchMillis;
+  private volatile boolean skipsRemovals;
   private int level = FeatureLevel.ISOLATION;
   private final AtomicReference<@Nullable Durability> durability = new AtomicReference<>();
   private ArchiveConfig config = SMALL_STEPS;
@@ -429,6 +430,31 @@ final class ArchivingTest {
       awaitRemoved(cluster);
 
       assertThat(archive.read(orders, 1, 50, 1 << 20).get().messages()).isEmpty();
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  /** Removals were recorded for 256 subjects at a time, which multiplied a queue's log entries. */
+  @Test
+  void removalsOfManySubjectsShareFewLogEntries() throws Exception {
+    keepLocalCopies();
+    skipsRemovals = true; // a slow Cassandra would end the steps early
+    try (ThreeReplicas cluster = start("first", false)) {
+      ReplicatedShard shard = cluster.node("n1").shard(0);
+      List<Subject> jobs = IntStream.range(0, 4_000).mapToObj(i -> new Subject(orders + "." + i)).toList();
+      shard.publish(jobs.stream().map(job -> ThreeReplicas.message(job, "m")).toList()).join();
+      awaitAllArchived(cluster);
+      stopArchivers();
+      jobs.stream().map(job -> shard.submit(new PurgeSubject(job, 1))).toList().forEach(CompletableFuture::join);
+      shard.readBarrier().join();
+      assertThat(shard.reader().archiveRemovalsDue(jobs.size())).hasSameSizeAs(jobs);
+      long before = shard.status().appliedIndex();
+
+      startArchivers(cluster, false);
+      await().atMost(ThreeReplicas.PATIENCE).until(() -> shard.reader().archiveRemovalsDue(1).isEmpty());
+
+      assertThat(shard.status().appliedIndex() - before).isLessThan(25);
     } finally {
       stopArchivers();
     }
@@ -1048,6 +1074,9 @@ final class ArchivingTest {
     @Override
     public CompletableFuture<Long> remove(
         Subject subject, long fromId, long toId, boolean isLast, long publishedByMillis) {
+      if (skipsRemovals) {
+ return CompletableFuture.completedFuture(toId);
+}
       crash(CrashPoint.BEFORE_REMOVAL);
       return archive
           .remove(subject, fromId, toId, isLast, publishedByMillis)

@@ -91,10 +91,11 @@ final class JobCost {
   }
 
   private static void requireRows(Testbed testbed, Keyspace keyspace, long expected) {
-    testbed.brokers().awaitArchived();
     Wait.until(
         "PostgreSQL has " + expected + " rows",
+        Dataset.TIMEOUT,
         () -> testbed.databases().catalogRows() == expected);
+    testbed.brokers().awaitArchived();
     reportStage(testbed, "archived");
     long rows = keyspace.liveRows();
     testbed.report.say("live rows: %s in Cassandra, %s in PostgreSQL".formatted(rows, expected));
