@@ -81,7 +81,7 @@ public final class TierCommand {
       @Option(
               names = "--messages",
               paramLabel = "N",
-              defaultValue = "500000",
+              defaultValue = "200000",
               converter = PositiveNumber.class,
               description = "Messages per figure and round.")
           int messages)
