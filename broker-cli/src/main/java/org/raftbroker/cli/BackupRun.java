@@ -87,16 +87,21 @@ final class BackupRun {
   /** An empty cluster with the old name would otherwise supersede and prune the real backups. */
   private void requireSameCluster(Manifest manifest, @Nullable Manifest previous)
       throws BackupException {
-    if (previous != null && !previous.getClusterId().equals(manifest.getClusterId())) {
+    if (previous != null && !originOf(previous).equals(originOf(manifest))) {
       throw new BackupException(
           ("%s has backups of the cluster \"%s\" with the id %s, but this one has the id %s; give"
-                  + " each cluster its own target, also after a restore")
+                  + " each cluster its own target")
               .formatted(
                   repository,
                   previous.getCluster(),
                   previous.getClusterId(),
                   manifest.getClusterId()));
     }
+  }
+
+  /** Returns the ID that a cluster shares with the clusters that were recovered from it. */
+  private static String originOf(Manifest manifest) {
+    return manifest.getOriginId().isEmpty() ? manifest.getClusterId() : manifest.getOriginId();
   }
 
   private Result write(Instant time, Manifest manifest, boolean follow)
@@ -164,6 +169,7 @@ final class BackupRun {
                   .setShards(nodes.shards())
                   .build());
       checkpoints.add(checkpoint);
+      manifest.setOriginId(checkpoint.value().getOriginId());
       manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy finds a shard of another
       // Otherwise left out, so that version 1.0 can read the backup.
       if (checkpoint.value().getFirstShards() < nodes.shards()) {

@@ -123,6 +123,12 @@ public final class Cursor {
     }
   }
 
+  /** Forgets the resent dead letters, after they have become dead letters again. */
+  public void clearResent() {
+    resentId = 0;
+    replayId = 0;
+  }
+
   public boolean isStoppedBy(long id) {
     return id == stoppedId;
   }

@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
@@ -21,16 +22,18 @@ import org.raftbroker.proto.log.LogRetention;
  * @param floors by pattern, the highest id of the subjects that this shard has forgotten. They
  *     outlive their policies, because ids must never repeat
  * @param restoreFloor every new id of every subject is above it; 0 unless the shard was restored,
- *     {@link #UNDECIDED} between a restore and the next entry
+ *     {@link #UNDECIDED} between a restore by release 1.1 and the next entry
+ * @param recoveries the recoveries of this shard, oldest first
  */
 public record Retention(
     long version,
     List<RetentionPolicy> policies,
     long changedAtMillis,
     Map<String, Long> floors,
-    long restoreFloor) {
+    long restoreFloor,
+    List<Recovery> recoveries) {
 
-  public static final Retention NONE = new Retention(0, List.of(), 0, Map.of(), 0);
+  public static final Retention NONE = new Retention(0, List.of(), 0, Map.of(), 0, List.of());
 
   public static final long UNDECIDED = -1;
 
@@ -49,6 +52,7 @@ public record Retention(
   public Retention {
     policies = List.copyOf(policies);
     floors = Map.copyOf(floors);
+    recoveries = List.copyOf(recoveries);
   }
 
   /** Returns the policy that a subject follows; null if none matches. */
@@ -93,7 +97,7 @@ public record Retention(
     } else {
       changed.add(index, policy);
     }
-    return new Retention(version + 1, changed, changedAtMillis, floors, restoreFloor);
+    return new Retention(version + 1, changed, changedAtMillis, floors, restoreFloor, recoveries);
   }
 
   /** Returns the next version, without the policy of a pattern. */
@@ -103,11 +107,62 @@ public record Retention(
         policies.stream().filter(policy -> !policy.subjects().equals(subjects)).toList(),
         changedAtMillis,
         floors,
-        restoreFloor);
+        restoreFloor,
+        recoveries);
   }
 
   public Retention withRestoreFloor(long id) {
-    return new Retention(version, policies, changedAtMillis, floors, id);
+    return new Retention(version, policies, changedAtMillis, floors, id, recoveries);
+  }
+
+  /** Returns the state after the shard has received another version of the policies. */
+  public Retention withPolicies(
+      long newVersion, List<RetentionPolicy> newPolicies, long nowMillis) {
+    return new Retention(newVersion, newPolicies, nowMillis, floors, restoreFloor, recoveries);
+  }
+
+  /** Returns the state after a recovery. All floors rise, because lost subjects started there. */
+  public Retention after(Recovery recovery) {
+    Map<String, Long> raised = new HashMap<>(floors);
+    raised.replaceAll((pattern, floor) -> floor + recovery.skippedIds());
+    return new Retention(
+        version,
+        policies,
+        changedAtMillis,
+        raised,
+        restoreFloor + recovery.skippedIds(),
+        Stream.concat(recoveries.stream(), Stream.of(recovery)).toList());
+  }
+
+  /**
+   * Returns the highest ID that a subject may have used, including in lost history.
+   *
+   * @param headMillis the log time at which {@code head} was assigned; 0 if the subject has no ID
+   */
+  public long highestUsedId(Subject subject, long head, long headMillis) {
+    if (recoveries.isEmpty() || headMillis >= recoveries.get(recoveries.size() - 1).logMillis()) {
+      return head;
+    }
+    long skipped =
+        recoveries.stream()
+            .filter(recovery -> 0 < headMillis && headMillis < recovery.logMillis())
+            .mapToLong(recovery -> recovery.skippedIdsOf(subject))
+            .sum();
+
+    // The lost history may also have forgotten the subject, and created it again at its floor.
+    return Math.max(head + skipped, floor(subject));
+  }
+
+  /** Returns the number of IDs that all recoveries together have skipped. */
+  public long skippedIds() {
+    return recoveries.stream().mapToLong(Recovery::skippedIds).sum();
+  }
+
+  /**
+   * Returns whether the shard belongs to a recovery drill, which must not write to shared storage.
+   */
+  public boolean isDrill() {
+    return recoveries.stream().anyMatch(Recovery::isDrill);
   }
 
   /**
@@ -140,7 +195,7 @@ public record Retention(
     }
     return raised.size() > MAX_FLOORS
         ? null
-        : new Retention(version, policies, changedAtMillis, raised, restoreFloor);
+        : new Retention(version, policies, changedAtMillis, raised, restoreFloor, recoveries);
   }
 
   /** Returns whether {@link #withFloor} could merge all floors if every policy added its own. */
@@ -164,7 +219,8 @@ public record Retention(
         raised.size() <= MERGE_THRESHOLD
             ? raised
             : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())),
-        restoreFloor);
+        restoreFloor,
+        recoveries);
   }
 
   public LogRetention toProto() {
@@ -174,6 +230,7 @@ public record Retention(
         .setChangedAtMillis(changedAtMillis)
         .putAllFloors(floors)
         .setRestoreFloor(restoreFloor)
+        .addAllRecoveries(recoveries.stream().map(Recovery::toProto).toList())
         .build();
   }
 
@@ -183,6 +240,7 @@ public record Retention(
         proto.getPoliciesList().stream().map(RetentionPolicy::of).toList(),
         proto.getChangedAtMillis(),
         proto.getFloorsMap(),
-        proto.getRestoreFloor());
+        proto.getRestoreFloor(),
+        proto.getRecoveriesList().stream().map(Recovery::of).toList());
   }
 }

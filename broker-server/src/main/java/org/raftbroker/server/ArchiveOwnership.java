@@ -17,12 +17,9 @@ import org.raftbroker.storage.cassandra.KeyspaceOwner.Claim;
 /**
  * Records one archive ID in the keyspace, then in the catalog, and last in the cluster map. Each
  * step may be repeated by any node. The ID is that of the cluster which first claimed the
- * databases; a recovery takes it over from the catalog.
- *
- * @param recover whether the cluster may continue the archive of an earlier one
+ * databases; a recovered cluster inherits it.
  */
-record ArchiveOwnership(
-    MapEditor editor, CassandraArchive archive, Catalog catalog, boolean recover)
+record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog catalog)
     implements Ownership {
   private static final long CHANGE_SECONDS = 15;
 
@@ -68,9 +65,7 @@ record ArchiveOwnership(
     return true;
   }
 
-  private String claimDatabases(String clusterId, boolean isNew) {
-    String inCatalog = recover ? catalog.archiveId() : "";
-    String archiveId = inCatalog.isEmpty() ? clusterId : inCatalog;
+  private String claimDatabases(String archiveId, boolean isNew) {
     if (catalog.isClaimedBy(archiveId)) {
       ArchiveException.join(archive.requireOwner(archiveId));
       return archiveId;

@@ -64,6 +64,8 @@ import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.peer.PeerFeeds;
 import org.raftbroker.server.peer.PeerMatches;
 import org.raftbroker.server.peer.PeerService;
+import org.raftbroker.server.restore.ClusterRecovery;
+import org.raftbroker.server.restore.Restore;
 import org.raftbroker.server.tracing.Tracing;
 import org.raftbroker.server.transport.ConnectionLimit;
 import org.raftbroker.server.transport.EventLoops;
@@ -133,12 +135,9 @@ public final class BrokerNode {
   /**
    * Opens the data directory and the stores. Nothing runs yet.
    *
-   * @param recoverFromArchive whether shards that are empty on all nodes may be rebuilt from the
-   *     archive
    * @throws IOException if the data directory cannot be used; the message says why
    */
-  public BrokerNode(NodeConfig config, String version, boolean recoverFromArchive)
-      throws IOException {
+  public BrokerNode(NodeConfig config, String version) throws IOException {
     this.config = config;
 
     Member self = config.self();
@@ -174,13 +173,10 @@ public final class BrokerNode {
             cluster.shards(),
             budget.logBytes(cluster.shards()),
             budget.mergeBytes());
-    ForceNewCluster.survivor(config)
-        .beginIfRequested(
-            data,
-            stores,
-            self.id(),
-            (earlier, shards) -> ControlPlane.aloneIn(earlier, shards, config));
-    sharedStorage = archived ? new SharedStorage(config, map, recoverFromArchive, scheduler) : null;
+    sharedStorage = archived ? new SharedStorage(config, map, scheduler) : null;
+    ClusterRecovery recovery =
+        new ForceNewCluster(config).recovery(sharedStorage == null ? null : sharedStorage.catalog);
+    recovery.applyIfRequested(data, stores);
     peers = new PeerConnections(membership, credentials, PeerConfig.DEFAULT, loops);
     clock =
         new ClusterClock(
@@ -228,7 +224,18 @@ public final class BrokerNode {
     applied = ApplyListener.all(delivery, dispatchers, matches, sweepers);
     controlPlane =
         new ControlPlane(
-            config, version, map, ratis, own, peers, membership, sharedStorage, clock, applied);
+            config,
+            version,
+            map,
+            ratis,
+            own,
+            peers,
+            membership,
+            sharedStorage,
+            new Restore(recovery, data, stores),
+            upkeep,
+            clock,
+            applied);
     security =
         new Security(
             config.security(), own, controlPlane.editor(), ratis.shards(), groups, clock::wallTime);

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.FeatureLevel;
@@ -28,8 +29,10 @@ import org.raftbroker.server.cluster.UpgradeDriver;
 import org.raftbroker.server.config.ClusterConfig;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
+import org.raftbroker.server.membership.MemberView;
 import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.peer.PeerConnections;
+import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.server.restore.Restore;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.time.Scheduler;
@@ -73,6 +76,8 @@ final class ControlPlane {
       PeerConnections peers,
       Membership membership,
       @Nullable SharedStorage sharedStorage,
+      Restore restore,
+      Executor diskCalls,
       ClusterClock clock,
       ApplyListener listener) {
     this.config = config;
@@ -98,10 +103,14 @@ final class ControlPlane {
             editor,
             () -> keeper.leads() && clock.isConfirmed() && !isOpening(),
             ratis.shards(),
-            sharedStorage == null ? level -> {} : level -> sharedStorage.raiseLevel(level, editor),
+            level -> {
+              if (sharedStorage != null && !keeper.reader().retention().isDrill()) {
+                sharedStorage.raiseLevel(level, editor);
+              }
+            },
             clock);
     splits = new SplitRecorder(editor, ratis.shards());
-    restore = new Restore(config.restore(), ratis, firstMap(config), self.id());
+    this.restore = restore;
     discovery =
         new ClusterDiscovery(
             config.cluster().members().stream().map(Member::id).toList(),
@@ -117,9 +126,20 @@ final class ControlPlane {
             () -> bootstrapAnswer(self),
             discovery,
             editor);
+    ForceNewCluster force = new ForceNewCluster(config);
     service =
         new ClusterService(
-            () -> bootstrapAnswer(self), map, membership::reportContact, clock::reading);
+            () -> bootstrapAnswer(self),
+            map,
+            membership::reportContact,
+            clock::reading,
+            new ClusterService.RecoveryCalls(
+                () ->
+                    force.inspect(
+                        membership.members().stream().map(MemberView::member).toList(),
+                        ratis.shards().layout().count()),
+                force::schedule,
+                diskCalls));
   }
 
   /** Returns whether a shard here is still reading the catalog, and cannot be raised yet. */
@@ -136,13 +156,6 @@ final class ControlPlane {
             config.cluster().shards(),
             config.cluster().members().stream().map(ControlPlane::clusterMember).toList());
     return empty.withPlacements(Placement.of(empty));
-  }
-
-  /** Returns the map of a cluster that this node begins alone, after the loss of a majority. */
-  static ClusterMap aloneIn(ClusterMap earlier, int shards, NodeConfig config) {
-    ClusterMap empty =
-        ClusterMap.of(earlier.replicas(), shards, List.of(clusterMember(config.self())));
-    return Restore.inherit(empty.withPlacements(Placement.of(empty)), earlier);
   }
 
   private static ClusterMember clusterMember(Member member) {
@@ -226,8 +239,23 @@ final class ControlPlane {
       public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint)
           throws IOException {
         // The map that others have may have moved on during a restore.
-        ratis.bootstrap(
-            firstDisks, restore.firstMap(restorePoint).placements(), restorePoint, listener);
+        ratis.bootstrap(firstDisks, restore.initialVoters(restorePoint), restorePoint, listener);
+      }
+
+      @Override
+      public boolean hasUsedDatabases() {
+        return restore.hasUsedDatabases();
+      }
+
+      @Override
+      public ClusterMap afterRecovery(ClusterMap map) {
+        return RecoveryPlans.decode(ratis.restorePoint())
+            .filter(plan -> !plan.getClusterId().isEmpty() && !plan.getClusterId().equals(map.id()))
+            .map(
+                plan ->
+                    RecoveryPlans.clusterMap(plan, ratis.shards().layout(), map.replicas())
+                        .inheriting(map))
+            .orElse(map);
       }
 
       @Override
@@ -262,10 +290,9 @@ final class ControlPlane {
   }
 
   void start(Scheduler upkeep) {
-    if (!config.restore().from().isEmpty()
-        && !ratis.isUndecided()
-        && ratis.restorePoint().isEmpty()) {
-      log.atWarn().log("restore.from has no effect, because this disk belongs to a cluster");
+    if (config.restore().hasSource() && !ratis.isUndecided() && ratis.restorePoint().isEmpty()) {
+      log.atWarn()
+          .log("the restore settings have no effect, because this disk belongs to a cluster");
     }
     follower.start(upkeep);
     discovery.start(upkeep);

@@ -1,52 +1,228 @@
 package org.raftbroker.server;
 
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.config.Address;
+import org.raftbroker.proto.cluster.ClusterGrpc;
+import org.raftbroker.proto.cluster.ClusterGrpc.ClusterBlockingStub;
+import org.raftbroker.proto.cluster.ClusterMember;
+import org.raftbroker.proto.cluster.DiskReport;
+import org.raftbroker.proto.cluster.InspectDiskRequest;
+import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.raft.ratis.Survivor;
 import org.raftbroker.server.config.NodeConfig;
+import org.raftbroker.server.membership.Member;
+import org.raftbroker.server.peer.PeerCredentials;
+import org.raftbroker.server.restore.ClusterRecovery;
+import org.raftbroker.server.restore.RecoveryPlans;
+import org.raftbroker.server.transport.PortTls;
+import org.raftbroker.storage.postgres.PostgresCatalog;
+import org.raftbroker.tls.NodeCredentials;
 
-/** The option {@code --force-new-cluster}: says what may be lost, and records the request. */
-final class ForceNewCluster {
+/**
+ * The option {@code --force-new-cluster}: collects the disk reports of the surviving nodes, and
+ * gives each of them the same recovery plan, as CockroachDB's loss-of-quorum recovery does. Blocks.
+ */
+record ForceNewCluster(NodeConfig config) {
+  private static final long CALL_TIMEOUT_SECONDS = 20;
+
   private static final String CONSEQUENCES =
       """
-
-      This node would begin a new cluster, alone:
-      - What the other nodes acknowledged after these times is lost: messages, settlements, and
-        changes of groups, keys and permissions.
-      - Ids jump, so that none is given twice. Groups are paused.
-      - The other disks are refused for ever. If their nodes still have a majority, they continue
-        as a second cluster; stop them first.
-      - Until other nodes have joined with empty directories, everything has one copy.
+      - The survivors get a new cluster ID, and reject the disks of all other nodes. If those
+        nodes still run, stop them first: they would continue as a second cluster.
+      - A recovered shard has one copy until it is replicated again.
+      - Workers receive the messages again whose settlements are lost. If shard 0 is recovered,
+        all groups are paused.
       """;
 
-  private ForceNewCluster() {}
-
-  static Survivor survivor(NodeConfig config) {
+  private Survivor disk() {
     return new Survivor(
         config.node().dataDir(), config.cluster().name(), config.cluster().shards());
   }
 
+  /** Returns the recovery of this node; {@code catalog} is null with embedded storage. */
+  ClusterRecovery recovery(@Nullable PostgresCatalog catalog) {
+    return new ClusterRecovery(
+        config.restore(), ControlPlane.firstMap(config), config.node().id(), disk(), catalog);
+  }
+
+  /** Returns this node's report, with the members and the number of shards that it knows. */
+  DiskReport inspect(List<Member> members, int shards) throws IOException {
+    Member self = config.self();
+    DiskReport.Builder report = disk().inspect();
+    report
+        .getMemberBuilder()
+        .setId(self.id())
+        .setGrpcAddress(self.grpc().toString())
+        .setRaftAddress(self.raft().toString())
+        .setHttpAddress(self.http().toString());
+    members.forEach(member -> report.putPeers(member.id(), member.grpc().toString()));
+    RecoveryPlans.decode(disk().appliedPlan()).ifPresent(report::setApplied);
+    return report.setShards(Math.max(shards, report.getShards())).build();
+  }
+
+  void schedule(RecoveryPlan plan) throws IOException {
+    disk().request(RecoveryPlans.encode(plan));
+  }
+
   /**
-   * Prints the consequences, and requests the new cluster if they are accepted.
+   * Prints the plan, and schedules it on all survivors if it is accepted.
    *
-   * @throws IOException if this node cannot begin one; the message says what to do
+   * @throws IOException if there is no plan; the message says what to do
    */
-  static void run(NodeConfig config, boolean accepted, PrintStream out) throws IOException {
-    if (config.archive().enabled()) {
+  void run(ClusterRecovery recovery, boolean accepted, PrintStream out) throws IOException {
+    DiskReport own = inspect(config.cluster().members(), config.cluster().shards());
+    if (own.getClusterId().isEmpty()) {
       throw new IOException(
-          "the archive may have later ids than this node; start all nodes with empty directories"
-              + " and --recover-from-archive instead");
+          config.node().dataDir()
+              + " has no cluster; run the command on a node that has kept its disk");
     }
-    List<String> ends = survivor(config).describe();
-    ends.forEach(out::println);
+    Set<String> lost = new TreeSet<>();
+    List<DiskReport> reports = collect(own, lost);
+    List<DiskReport> survivors =
+        reports.stream()
+            .filter(report -> report.getClusterId().equals(own.getClusterId()))
+            .toList();
+    Optional<RecoveryPlan> begun = unfinishedPlan(own, reports);
+    RecoveryPlan plan = begun.isPresent() ? begun.get() : recovery.planForSurvivors(survivors);
+    List<String> names = memberIds(plan);
+    names.forEach(lost::remove);
+    out.println("survivors: " + String.join(", ", names));
+    out.println(
+        "lost, empty or not responding: " + (lost.isEmpty() ? "none" : String.join(", ", lost)));
+    out.println(RecoveryPlans.describe(plan));
     out.println(CONSEQUENCES);
-    if (accepted) {
-      survivor(config).request();
-      out.printf(
-          "Start or restart this node within %s minutes.%n", Survivor.REQUEST_LIFE.toMinutes());
-    } else {
+    if (!accepted) {
       out.println("Nothing was changed. To accept this, add --yes.");
+      return;
+    }
+    List<String> waiting = new ArrayList<>();
+    for (DiskReport report : reports) {
+      if (awaits(plan, report)) {
+        scheduleAt(report.getMember(), plan);
+        waiting.add(report.getMember().getId());
+      }
+    }
+    out.printf(
+        "Start or restart %s within %s minutes. Then start the other nodes with empty directories.%n",
+        String.join(", ", waiting), Survivor.REQUEST_LIFE.toMinutes());
+  }
+
+  /** Finds a plan that only some survivors have applied; a second plan would split the cluster. */
+  private static Optional<RecoveryPlan> unfinishedPlan(DiskReport own, List<DiskReport> reports)
+      throws IOException {
+    for (DiskReport report : reports) {
+      RecoveryPlan plan = report.getApplied();
+      if (awaits(plan, own)
+          || (plan.getClusterId().equals(own.getClusterId())
+              && reports.stream().anyMatch(other -> awaits(plan, other)))) {
+        return Optional.of(plan);
+      }
+      if (plan.getPreviousClusterId().equals(own.getClusterId())) {
+        throw new IOException(
+            report.getMember().getId()
+                + " has recovered the cluster without this node; start this node with an empty directory");
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static boolean awaits(RecoveryPlan plan, DiskReport report) {
+    return plan.getPreviousClusterId().equals(report.getClusterId())
+        && memberIds(plan).contains(report.getMember().getId());
+  }
+
+  private static List<String> memberIds(RecoveryPlan plan) {
+    return plan.getMembersList().stream().map(ClusterMember::getId).sorted().toList();
+  }
+
+  /**
+   * Asks every node that any node knows. This node is first, and need not run.
+   *
+   * @param known receives the IDs of all members that were found
+   */
+  private List<DiskReport> collect(DiskReport own, Set<String> known) throws IOException {
+    List<DiskReport> reports = new ArrayList<>();
+    known.add(config.node().id());
+    reports.add(
+        call(
+                config.node().id(),
+                config.listen().grpc().fromThisMachine(),
+                ForceNewCluster::inspectDisk)
+            .orElse(own));
+    for (int i = 0; i < reports.size(); i++) {
+      for (Map.Entry<String, String> peer : reports.get(i).getPeersMap().entrySet()) {
+        if (known.add(peer.getKey())) {
+          call(peer.getKey(), Address.parse(peer.getValue()), ForceNewCluster::inspectDisk)
+              .ifPresent(reports::add);
+        }
+      }
+    }
+    reports.stream()
+        .flatMap(report -> report.getReplicasList().stream())
+        .forEach(replica -> known.addAll(replica.getVotersList()));
+    return reports;
+  }
+
+  private static DiskReport inspectDisk(ClusterBlockingStub node) {
+    return node.inspectDisk(InspectDiskRequest.getDefaultInstance());
+  }
+
+  private void scheduleAt(ClusterMember member, RecoveryPlan plan) throws IOException {
+    if (member.getId().equals(config.node().id())) {
+      schedule(plan);
+    } else if (call(
+            member.getId(),
+            Address.parse(member.getGrpcAddress()),
+            node -> node.scheduleRecovery(plan))
+        .isEmpty()) {
+      throw new IOException(
+          member.getId()
+              + " has stopped responding; run the command again before you restart a node");
+    }
+  }
+
+  /** Calls a node; returns empty if it does not respond. */
+  private <T> Optional<T> call(String id, Address address, Function<ClusterBlockingStub, T> call)
+      throws IOException {
+    NodeCredentials own =
+        config.security().credentials(config.cluster().name(), config.node().id());
+    Metadata headers = new Metadata();
+    new PeerCredentials(own, config.cluster().shards(), config.archive().enabled()).addTo(headers);
+    ManagedChannel channel =
+        PortTls.toPeer(own, id, address)
+            .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
+            .build();
+    try {
+      return Optional.of(
+          call.apply(
+              ClusterGrpc.newBlockingStub(channel)
+                  .withDeadlineAfter(CALL_TIMEOUT_SECONDS, TimeUnit.SECONDS)));
+    } catch (StatusRuntimeException e) {
+      Status.Code code = e.getStatus().getCode();
+      if (code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED) {
+        return Optional.empty();
+      }
+      throw new IOException(
+          "%s responds with \"%s\"; run the same version there and try again, or stop the node to give up its disk"
+              .formatted(id, e.getMessage()),
+          e);
+    } finally {
+      channel.shutdownNow();
     }
   }
 }

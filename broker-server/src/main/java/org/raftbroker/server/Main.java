@@ -6,7 +6,9 @@ import com.google.common.base.Throwables;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -15,6 +17,9 @@ import org.raftbroker.server.config.ConfigException;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.config.ShutdownConfig;
 import org.raftbroker.server.http.Readiness;
+import org.raftbroker.server.restore.RecoveryPlans;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.bridge.SLF4JBridgeHandler;
@@ -33,7 +38,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
     name = "broker-server",
     description = "Runs one RaftBroker node until it is stopped (SIGTERM or Ctrl-C).",
     customSynopsis = {
-      "broker-server --config=FILE [--show-config] [--recover-from-archive]",
+      "broker-server --config=FILE [--show-config] [--recover-from-archive] [--dry-run]",
       "       broker-server --config=FILE --force-new-cluster [--yes]",
       "       broker-server --dev [OPTIONS]"
     },
@@ -75,20 +80,24 @@ public final class Main implements Callable<Integer> {
   @Option(
       names = "--recover-from-archive",
       description =
-          "After the loss of every node's disk: rebuild empty shards from PostgreSQL and Cassandra."
-              + " Has no effect on a cluster that still has its disks.")
+          "Use Cassandra and PostgreSQL as a source for a recovery, as the setting restore.fromDatabases does.")
   private boolean recoverFromArchive;
 
   @Option(
       names = "--force-new-cluster",
       description =
-          "After the loss of most disks: say what a new cluster of this node alone would lose, and exit. The node may be running.")
+          "After a shard has lost its quorum: print the recovery plan for the surviving nodes, and exit. All other survivors must be running.")
   private boolean forceNewCluster;
 
   @Option(
       names = "--yes",
-      description = "Accept that loss. The node's next start begins the new cluster.")
+      description = "Accept the plan. Each survivor applies it at its next start.")
   private boolean yes;
+
+  @Option(
+      names = "--dry-run",
+      description = "Print what empty nodes would restore with this configuration, and exit.")
+  private boolean dryRun;
 
   @ArgGroup(exclusive = false, heading = "%nFor development:%n")
   private @Nullable DevNode dev;
@@ -142,6 +151,10 @@ public final class Main implements Callable<Integer> {
       throw new ParameterException(
           spec.commandLine(), "--yes needs --force-new-cluster, which needs --config=FILE");
     }
+    if (dryRun && (yes || dev != null)) {
+      throw new ParameterException(
+          spec.commandLine(), "--dry-run cannot be used with --yes or --dev");
+    }
     // First, so that Ctrl-C at any moment deletes temporary data.
     Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "stop"));
     try {
@@ -155,9 +168,13 @@ public final class Main implements Callable<Integer> {
     NodeConfig config;
     try {
       Path file = dev == null ? requireNonNull(configFile) : dev.prepare();
-      config = NodeConfig.load(file, System.getenv());
+      Map<String, String> environment = new HashMap<>(System.getenv());
+      if (recoverFromArchive) {
+        environment.put("BROKER_RESTORE_FROMDATABASES", "true");
+      }
+      config = NodeConfig.load(file, environment);
       if (showConfig) {
-        NodeConfig.settings(file, System.getenv()).forEach(System.out::println);
+        NodeConfig.settings(file, environment).forEach(System.out::println);
         return cleanUp(0);
       }
     } catch (ConfigException e) {
@@ -167,8 +184,8 @@ public final class Main implements Callable<Integer> {
       System.err.println("cannot write the data (" + e + "); name a directory with --data-dir");
       return cleanUp(EXIT_FAILED);
     }
-    if (forceNewCluster) {
-      return forceNewCluster(config);
+    if (forceNewCluster || dryRun) {
+      return planRecovery(config);
     }
     config.warnings().forEach(warning -> log.atWarn().log(warning));
     stopTimeout = config.shutdown().timeout();
@@ -184,12 +201,18 @@ public final class Main implements Callable<Integer> {
     return EXIT_FAILED;
   }
 
-  private int forceNewCluster(NodeConfig config) {
-    try {
-      ForceNewCluster.run(config, yes, System.out);
+  private int planRecovery(NodeConfig config) {
+    try (PostgresCatalog catalog =
+        config.archive().enabled() ? SharedStorage.catalog(config) : null) {
+      ForceNewCluster force = new ForceNewCluster(config);
+      if (forceNewCluster) {
+        force.run(force.recovery(catalog), yes, System.out);
+      } else {
+        System.out.print(RecoveryPlans.describe(force.recovery(catalog).planForEmptyNodes()));
+      }
       return 0;
-    } catch (IOException e) {
-      System.err.println("cannot begin a new cluster: " + e.getMessage());
+    } catch (IOException | ArchiveException e) {
+      System.err.println("cannot plan the recovery: " + e.getMessage());
       return EXIT_FAILED;
     }
   }
@@ -206,7 +229,7 @@ public final class Main implements Callable<Integer> {
 
   private BrokerNode start(NodeConfig config) {
     try {
-      BrokerNode node = new BrokerNode(config, Version.text(), recoverFromArchive);
+      BrokerNode node = new BrokerNode(config, Version.text());
       node.start();
       return node;
     } catch (IOException | RuntimeException | Error e) {

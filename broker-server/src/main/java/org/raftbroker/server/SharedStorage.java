@@ -20,6 +20,7 @@ import org.raftbroker.server.cluster.CurrentMap;
 import org.raftbroker.server.cluster.MapEditor;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.grpc.StorageAdmin;
+import org.raftbroker.server.restore.MetadataSnapshots;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.StorageCheck;
@@ -34,28 +35,29 @@ import org.raftbroker.time.Scheduler;
 final class SharedStorage implements StorageAdmin.Databases {
   private final NodeConfig config;
   private final CurrentMap map;
-  private final boolean recover;
+  private final Scheduler snapshots;
   private final Scheduler checks;
   private final CassandraArchive archive;
-  private final PostgresCatalog catalog;
+  final PostgresCatalog catalog;
   private volatile @Nullable Archiver archiver;
 
   // Callers share the checks that are in progress. Guarded by this.
   private @Nullable CompletableFuture<List<StorageCheck>> checking;
 
-  /**
-   * @param recover whether shards that are empty on all nodes may be rebuilt from the archive
-   */
-  SharedStorage(NodeConfig config, CurrentMap map, boolean recover, Scheduler scheduler) {
+  SharedStorage(NodeConfig config, CurrentMap map, Scheduler scheduler) {
     this.config = config;
     this.map = map;
-    this.recover = recover;
+    this.snapshots = scheduler.fork("metadata-snapshots", 2);
     this.checks = scheduler.fork("storage-check", 1);
     this.archive =
         CassandraArchive.connect(
             config.cassandra(), () -> ArchiveOwnership.expectedOwner(map), scheduler);
-    this.catalog =
-        new PostgresCatalog(config.postgres(), config.cluster().name(), config.cluster().shards());
+    this.catalog = catalog(config);
+  }
+
+  static PostgresCatalog catalog(NodeConfig config) {
+    return new PostgresCatalog(
+        config.postgres(), config.cluster().name(), config.cluster().shards());
   }
 
   /** Returns the access to the archive that each shard gets. */
@@ -72,7 +74,7 @@ final class SharedStorage implements StorageAdmin.Databases {
             catalog,
             ownership(editor),
             config.archive(),
-            recover,
+            () -> map.isKnown() ? map.map().backupMillis() : Long.MAX_VALUE,
             ratis::localCopyBytes,
             clockMillis,
             Waiter.SYSTEM,
@@ -80,10 +82,12 @@ final class SharedStorage implements StorageAdmin.Databases {
     Archiver started = new Archiver(ratis.shards(), context, checks.tasks());
     archiver = started;
     started.start();
+    new MetadataSnapshots(ratis.shards(), catalog, () -> map.map().archiveId(), clockMillis)
+        .start(snapshots);
   }
 
   private Ownership ownership(MapEditor editor) {
-    return new ArchiveOwnership(editor, archive, catalog, recover);
+    return new ArchiveOwnership(editor, archive, catalog);
   }
 
   /** Migrates both databases to a feature level; fails while one is down. Any thread; blocks. */
@@ -165,6 +169,7 @@ final class SharedStorage implements StorageAdmin.Databases {
 
   /** Stops the archiver. Archived messages stay readable. */
   void stopArchiving() {
+    snapshots.close();
     Archiver running = archiver;
     if (running != null) {
       running.close();

@@ -29,6 +29,18 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
     if (state == null || fromId > state.evictedId()) {
       return new ArchiveQuery(subject, fromId, fromId, List.of());
     }
+    // No query reaches into a gap, where the archive may have messages that a recovery has undone.
+    SubjectState.Gap gap = state.nextGap(fromId).orElse(null);
+    if (gap != null && gap.fromId() <= fromId) {
+      long endId = state.isUnchecked(fromId) ? state.uncheckedToId() : state.evictedId();
+      return new ArchiveQuery(subject, fromId, Math.min(gap.toId(), endId), List.of());
+    }
+    ArchiveQuery query = from(reader, subject, state, fromId, nowMillis);
+    return gap == null ? query : query.upTo(gap.fromId() - 1);
+  }
+
+  private static ArchiveQuery from(
+      ShardReader reader, Subject subject, SubjectState state, long fromId, long nowMillis) {
     if (state.isUnchecked(fromId)) {
       long toId = state.uncheckedToId();
       return new ArchiveQuery(subject, fromId, toId, List.of(EvictedRange.unknown(fromId, toId)));

@@ -1,6 +1,7 @@
 package org.raftbroker.storage;
 
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.retention.Retention;
 
 /**
  * How far a shard is archived. Without an archive it stays {@link #NONE}.
@@ -31,8 +32,9 @@ public record ArchiveState(
   public static final long MAX_BACKLOG_IDS = 50_000_000;
 
   /**
-   * How many ids of each subject a recovery from the archive skips, so that no id is given twice.
-   * Twice the limit: publishes that are in progress when it is reached still get ids.
+   * How many IDs of each subject release 1.1 skipped in a recovery from the archive, so that no id
+   * is given twice. Twice the limit: publishes that are in progress when it is reached still get
+   * ids.
    */
   public static final long SKIPPED_IDS = 2 * MAX_BACKLOG_IDS;
 
@@ -42,12 +44,11 @@ public record ArchiveState(
   }
 
   /**
-   * Returns the id above which a new subject begins; 0 until the first recovery. An earlier
-   * incarnation may have had the subject without ever archiving it, so each recovery raises the
-   * floor as far as the head of a subject that the catalog knows.
+   * Returns the ID above which a new subject begins after recoveries by release 1.1. Later
+   * recoveries move this floor to {@link Retention#restoreFloor}.
    */
   public long idFloor() {
-    return Math.max(0, incarnation.number() - 1) * SKIPPED_IDS;
+    return incarnation.isOfRecovery() ? 0 : Math.max(0, incarnation.number() - 1) * SKIPPED_IDS;
   }
 
   /** Returns whether a shard of this feature level keeps local copies of archived messages. */
@@ -76,6 +77,11 @@ public record ArchiveState(
         backlogIds + ids,
         backlogBytes + bytes,
         wasEmbedded);
+  }
+
+  public ArchiveState withIncarnation(Incarnation next) {
+    return new ArchiveState(
+        next, open, archivedIndex, backlogMessages, backlogIds, backlogBytes, wasEmbedded);
   }
 
   public ArchiveState archivedUpTo(long logIndex) {

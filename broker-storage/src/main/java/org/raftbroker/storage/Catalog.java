@@ -2,9 +2,9 @@ package org.raftbroker.storage;
 
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 
@@ -40,15 +40,11 @@ public interface Catalog extends AutoCloseable {
   boolean isClaimedBy(String archiveId);
 
   /**
-   * Begins an incarnation of a shard, in one transaction. Changes nothing if it has begun already.
+   * Begins the first incarnation of a shard. Changes nothing if it has begun already.
    *
-   * @param incarnation the newest one, or a new one whose number is higher by one
-   * @param skippedIds how many ids of each subject are skipped after its head, because the previous
-   *     incarnation may have given them out. They are recorded as reserved, with all others above
-   *     the subject's archived id
    * @throws ArchiveException if a newer one has begun, or another one with this number
    */
-  void open(int shard, Incarnation incarnation, long skippedIds);
+  void open(int shard, Incarnation incarnation);
 
   /**
    * Records one step of the archiver, in one transaction. Changes nothing if the step does not go
@@ -63,8 +59,10 @@ public interface Catalog extends AutoCloseable {
   /**
    * Brings a catalog that is empty or has lost steps, for example in a failover, up to a shard's
    * archived index. Uses one transaction, so that a second failover cannot keep only some of the
-   * pages.
+   * pages. After a recovery, it also replaces the rows of the previous incarnation, whose archivers
+   * are rejected from then on.
    *
+   * @param range the subjects of the shard's store; all subjects if it was never split
    * @param pages the shard's whole state; read only if the catalog is behind
    * @param isForgotten whether a subject of the catalog belongs to this shard, and no longer exists
    * @return whether the catalog was behind
@@ -72,6 +70,7 @@ public interface Catalog extends AutoCloseable {
    */
   boolean resynchronize(
       int shard,
+      HashRange range,
       ArchiveState state,
       long nowMillis,
       Iterator<Page> pages,
@@ -79,17 +78,6 @@ public interface Catalog extends AutoCloseable {
 
   /** A part of a shard's state, with absolute values. */
   record Page(List<ArchivedSubject> subjects, List<Changes.ReservedRange> reserved) {}
-
-  /**
-   * Returns the subjects of one of the first shards by name, for a new incarnation to start from.
-   * They include those that splits have moved to other shards.
-   *
-   * @param afterName the last name of the previous page; empty for the first page
-   */
-  List<ArchivedSubject> subjects(int shard, String afterName, int limit);
-
-  /** Returns the reserved runs of some subjects, by rising ids; subjects without any are absent. */
-  Map<Subject, List<Changes.ReservedRange>> reserved(List<Subject> subjects);
 
   @Override
   void close();
@@ -113,7 +101,7 @@ public interface Catalog extends AutoCloseable {
   /**
    * The archived part of a subject.
    *
-   * @param lastId the head when it was recorded: at least {@code archivedId}
+   * @param lastId the highest ID in use when it was recorded: at least {@code archivedId}
    * @param archivedId every message up to this id is in the archive, or expired before it was
    *     archived
    * @param archivedMessageId the highest id up to there that belongs to a message; 0 if none. In a

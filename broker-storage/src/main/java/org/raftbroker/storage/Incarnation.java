@@ -4,11 +4,23 @@ package org.raftbroker.storage;
  * One life of a shard's log. Log indexes of different incarnations cannot be compared, and only the
  * newest one may write to the {@link Catalog}.
  *
- * @param number 1 for the first, and one more each time that the shard starts again from the
- *     archive; 0 if not begun
+ * @param number 0 if not begun, 1 for the first, and after a recovery its time in milliseconds
+ *     since the Unix epoch. Recoveries by release 1.1 counted from 2
  * @param logId random number of the log. If two clusters begin the same incarnation at the same
  *     time, it distinguishes them, and only one of them succeeds
  */
 public record Incarnation(long number, long logId) {
   public static final Incarnation NONE = new Incarnation(0, 0);
+
+  private static final long MAX_COUNTED = 1_000_000;
+
+  /** Returns the incarnation that a recovery begins. */
+  public static Incarnation ofRecovery(long timeMillis) {
+    return new Incarnation(timeMillis, timeMillis);
+  }
+
+  /** Returns whether a recovery by release 1.2 or later began it. */
+  public boolean isOfRecovery() {
+    return number > MAX_COUNTED;
+  }
 }

@@ -25,6 +25,7 @@ public record RetentionPlan(long upToId, boolean forgets) {
       RetentionPolicy policy,
       GroupView groups,
       ArchiveState archive,
+      Retention retention,
       long nowMillis) {
     SubjectState state = known.state();
     long idleMillis = nowMillis - state.activeAtMillis();
@@ -32,9 +33,12 @@ public record RetentionPlan(long upToId, boolean forgets) {
         archive.open()
             ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
             : state.stored().messages() == 0 && !state.isRemovalDue();
-    // A recovery from the archive loses the floors, and must still begin above all new ids.
+    // A recovery from the archive loses the newest floors, and must still begin above all new ids.
     boolean isLow =
-        !archive.open() || state.lastId() <= archive.idFloor() + ArchiveState.MAX_BACKLOG_IDS / 2;
+        !archive.open()
+            || state.highestUsedId(known.subject(), retention)
+                <= Math.max(archive.idFloor(), retention.restoreFloor())
+                    + ArchiveState.MAX_BACKLOG_IDS / 2;
     if (isEmpty
         && isLow
         && isOver(policy.forgetAfterSeconds(), idleMillis)

@@ -1,8 +1,13 @@
 package org.raftbroker.storage;
 
+import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Cursor;
+import org.raftbroker.message.Subject;
+import org.raftbroker.retention.Retention;
 
 /**
  * What a shard remembers of one subject.
@@ -22,7 +27,7 @@ public record SubjectState(
     Kept kept,
     @Nullable Tier tier) {
 
-  /** A restore skips the microseconds since the last one, or since 1970: more ids than this. */
+  /** A restore by release 1.1 skipped more IDs than this, and recorded no {@link Gap}. */
   private static final long RESTORE_GAP = 1_000_000_000;
 
   /**
@@ -65,9 +70,31 @@ public record SubjectState(
    * @param removedId the store has no message up to this ID; without a {@link Tier}, the archive
    *     has none either
    * @param publishedBytes the size of all frames that were ever published
+   * @param gaps the gaps from {@code firstId} on, in ID order
    */
-  public record Kept(long firstId, long messages, long removedId, long publishedBytes) {
+  public record Kept(
+      long firstId, long messages, long removedId, long publishedBytes, List<Gap> gaps) {
     static final Kept ALL = new Kept(1, 0, 0, 0);
+
+    public Kept {
+      gaps = List.copyOf(gaps);
+    }
+
+    public Kept(long firstId, long messages, long removedId, long publishedBytes) {
+      this(firstId, messages, removedId, publishedBytes, List.of());
+    }
+  }
+
+  /** IDs that a recovery has skipped. The archive may have messages of the lost history there. */
+  public record Gap(long fromId, long toId) {}
+
+  /**
+   * Evicted messages that are unreadable, but that earlier backups expect in the archive.
+   *
+   * @param sinceMillis a log time by which all messages up to {@code toId} were unreadable
+   */
+  public record Hold(long toId, long sinceMillis) {
+    public static final Hold NONE = new Hold(0, 0);
   }
 
   /**
@@ -87,7 +114,8 @@ public record SubjectState(
       long uncheckedFromId,
       long uncheckedToId,
       long expiresByMillis,
-      long backlogBytes) {
+      long backlogBytes,
+      Hold hold) {
     Tier plusBacklog(long bytes) {
       return new Tier(
           evictedId,
@@ -95,7 +123,8 @@ public record SubjectState(
           uncheckedFromId,
           uncheckedToId,
           expiresByMillis,
-          backlogBytes + bytes);
+          backlogBytes + bytes,
+          hold);
     }
   }
 
@@ -161,10 +190,18 @@ public record SubjectState(
     }
     if (wasEmbedded) {
       return with(stored, new Archived(head.id, stored.messages, stored.bytes, 0))
-          .with(new Tier(kept.removedId, kept.firstId - 1, 1, 0, 0, 0));
+          .with(new Tier(kept.removedId, kept.firstId - 1, 1, 0, 0, 0, Hold.NONE));
     }
     return removedUpTo(archived.id)
-        .with(new Tier(archived.id, kept.removedId, kept.firstId, archived.id, 0, stored.bytes));
+        .with(
+            new Tier(
+                archived.id,
+                kept.removedId,
+                kept.firstId,
+                archived.id,
+                0,
+                stored.bytes,
+                Hold.NONE));
   }
 
   public long lastId() {
@@ -228,11 +265,15 @@ public record SubjectState(
 
   /**
    * Returns how many ids a cursor has left to settle. Reserved ids count, because finding them
-   * takes reads. Those that a restore has skipped are too many for that, so until the cursor has
-   * passed them, the result is an estimate, and at least 1.
+   * takes reads. Gaps do not count. Across a restore by release 1.1, the result is an estimate.
    */
   public long backlog(Cursor cursor) {
     long ids = cursor.backlog(kept.firstId, head.messageId);
+    for (Gap gap : kept.gaps) {
+      ids -=
+          cursor.unsettled(
+              Math.max(kept.firstId, gap.fromId), Math.min(cursor.head(head.messageId), gap.toId));
+    }
     if (ids < RESTORE_GAP) {
       return ids;
     }
@@ -283,7 +324,12 @@ public record SubjectState(
         new Head(id, id, checksum, 0, millis),
         stored.with(1, frameBytes),
         archived,
-        new Kept(kept.firstId, kept.messages + 1, kept.removedId, kept.publishedBytes + frameBytes),
+        new Kept(
+            kept.firstId,
+            kept.messages + 1,
+            kept.removedId,
+            kept.publishedBytes + frameBytes,
+            kept.gaps),
         tier == null ? null : tier.plusBacklog(frameBytes));
   }
 
@@ -344,7 +390,8 @@ public record SubjectState(
             id <= before.uncheckedToId ? id + 1 : before.uncheckedFromId,
             before.uncheckedToId,
             Math.max(before.expiresByMillis, expiresByMillis),
-            before.backlogBytes));
+            before.backlogBytes,
+            before.hold));
   }
 
   /** Returns the state after the archive has removed everything up to an ID. Needs a tier. */
@@ -357,7 +404,8 @@ public record SubjectState(
             before.uncheckedFromId,
             before.uncheckedToId,
             before.expiresByMillis,
-            before.backlogBytes));
+            before.backlogBytes,
+            before.hold));
   }
 
   /** Returns this state with a new archived id, unless that is lower. */
@@ -388,13 +436,62 @@ public record SubjectState(
 
   /** Returns the state with only the messages from an id on, of which there are so many. */
   public SubjectState keptFrom(long firstId, long messages) {
-    return with(new Kept(firstId, messages, kept.removedId, kept.publishedBytes));
+    List<Gap> gaps =
+        kept.gaps.isEmpty()
+            ? kept.gaps
+            : kept.gaps.stream().filter(gap -> gap.toId >= firstId).toList();
+    return with(new Kept(firstId, messages, kept.removedId, kept.publishedBytes, gaps));
+  }
+
+  /** Returns the state with a gap after all its other gaps. */
+  public SubjectState withGap(Gap gap) {
+    List<Gap> gaps = Stream.concat(kept.gaps.stream(), Stream.of(gap)).toList();
+    return with(new Kept(kept.firstId, kept.messages, kept.removedId, kept.publishedBytes, gaps));
+  }
+
+  /** Returns the first gap that ends at or after an ID. */
+  public Optional<Gap> nextGap(long id) {
+    return kept.gaps.stream().filter(gap -> gap.toId >= id).findFirst();
+  }
+
+  /** Returns the highest ID that the subject may have used, including in lost history. */
+  public long highestUsedId(Subject subject, Retention retention) {
+    return retention.highestUsedId(subject, head.id, head.millis);
+  }
+
+  public Hold hold() {
+    return tier == null ? Hold.NONE : tier.hold;
+  }
+
+  /** Starts a hold if evicted messages are unreadable, and the previous hold has been removed. */
+  public SubjectState withRenewedHold(long nowMillis) {
+    if (tier == null || tier.hold.toId > tier.removedId) {
+      return this;
+    }
+    Hold hold =
+        isArchiveRemovalDue() && tier.evictedId > tier.removedId
+            ? new Hold(kept.firstId - 1, nowMillis)
+            : Hold.NONE;
+    return with(
+        new Tier(
+            tier.evictedId,
+            tier.removedId,
+            tier.uncheckedFromId,
+            tier.uncheckedToId,
+            tier.expiresByMillis,
+            tier.backlogBytes,
+            hold));
   }
 
   /** Returns the state after everything up to an id was removed; see {@link Kept#removedId}. */
   public SubjectState removedUpTo(long id) {
     return with(
-        new Kept(kept.firstId, kept.messages, Math.max(kept.removedId, id), kept.publishedBytes));
+        new Kept(
+            kept.firstId,
+            kept.messages,
+            Math.max(kept.removedId, id),
+            kept.publishedBytes,
+            kept.gaps));
   }
 
   private SubjectState with(Stored newStored, Archived newArchived) {

@@ -34,7 +34,8 @@ public record RetentionPreview(ShardReader reader, RetentionPolicy policy, long 
 
   private void add(SetRetentionResponse.Builder sum, KnownSubject known) {
     SubjectState state = known.state();
-    RetentionPlan plan = RetentionPlan.of(known, policy, reader, reader.archive(), nowMillis);
+    RetentionPlan plan =
+        RetentionPlan.of(known, policy, reader, reader.archive(), reader.retention(), nowMillis);
     SubjectSettings limits = known.settings().orElse(policy.limits());
     // Expired messages have left the store, but still count as kept.
     long messages =

@@ -213,7 +213,8 @@ final class Sweeper {
     }
     SubjectState state = known.state();
     SubjectSettings limits = known.settings().orElse(policy.limits());
-    RetentionPlan plan = RetentionPlan.of(known, policy, reader, reader.archive(), clock.millis());
+    RetentionPlan plan =
+        RetentionPlan.of(known, policy, reader, reader.archive(), retention, clock.millis());
     if (plan.forgets()
         && retention.risksGlobalFloor(policy.subjects())
         && !shard.hasLevel(FeatureLevel.ISOLATION)) {

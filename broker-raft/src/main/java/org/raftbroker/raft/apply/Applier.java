@@ -70,6 +70,7 @@ import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.ShardView.ExpiringMessage;
 import org.raftbroker.storage.SplitState;
 import org.raftbroker.storage.SubjectState;
+import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
 
 /**
@@ -195,6 +196,10 @@ public final class Applier {
     if (enablesArchive) {
       backlog.enable();
     }
+    removals.addAll(limits.moved);
+    for (Subject subject : removals) {
+      subjects.computeIfPresent(subject, (same, state) -> state.withRenewedHold(nowMillis));
+    }
     Changes changes =
         new Changes(
             entry.term(),
@@ -266,7 +271,6 @@ public final class Applier {
 
   /** Returns the changes of an index of subjects that have something to remove. */
   private Map<Subject, Boolean> removals(Predicate<SubjectState> hasRemoval) {
-    removals.addAll(limits.moved);
     // The rows of a removal from before feature level 3 do not match its converted state.
     Set<Subject> rewritten =
         isTiered
@@ -276,7 +280,10 @@ public final class Applier {
     for (Subject subject : removals) {
       SubjectState before = view.subject(subject);
       boolean isDue = hasRemoval.test(subject(subject));
-      if (isDue != (before != null && hasRemoval.test(before)) || rewritten.contains(subject)) {
+      boolean hasOtherHold = before != null && !before.hold().equals(subject(subject).hold());
+      if (isDue != (before != null && hasRemoval.test(before))
+          || hasOtherHold
+          || rewritten.contains(subject)) {
         due.put(subject, isDue);
       }
     }
@@ -435,13 +442,7 @@ public final class Applier {
     if (replace.version() <= retention.version()) {
       return NOT_DONE;
     }
-    retention =
-        new Retention(
-            replace.version(),
-            replace.policies(),
-            nowMillis,
-            retention.floors(),
-            retention.restoreFloor());
+    retention = retention.withPolicies(replace.version(), replace.policies(), nowMillis);
     return answer(1);
   }
 
@@ -539,7 +540,12 @@ public final class Applier {
   /** Returns the state whose head the next id follows: after a restore, above the skipped ids. */
   private SubjectState beforeNextId(Subject subject) {
     SubjectState state = subject(subject).createdAt(nowMillis);
-    long floor = retention.restoreFloor();
+    long usedId = state.highestUsedId(subject, retention);
+    if (usedId > state.lastId()) {
+      backlog.addGap(subject, state, usedId);
+      return reserveUpTo(subject, state.withGap(new Gap(state.lastId() + 1, usedId)), usedId);
+    }
+    long floor = retention.restoreFloor(); // of a restore by release 1.1
     if (state.lastId() >= floor) {
       return state;
     }
@@ -687,7 +693,12 @@ public final class Applier {
     SubjectSettings own = settings(subject);
     RetentionPlan plan =
         RetentionPlan.of(
-            new KnownSubject(subject, state, own), policy, groupEdits, backlog.state(), nowMillis);
+            new KnownSubject(subject, state, own),
+            policy,
+            groupEdits,
+            backlog.state(),
+            retention,
+            nowMillis);
     SubjectState after =
         limits.obeyed(
             subject, own.orElse(policy.limits()), limits.purged(subject, state, plan.upToId()));
@@ -698,7 +709,9 @@ public final class Applier {
       removeAll(subject, subject(subject));
     }
     Retention raised =
-        isStored && plan.forgets() ? withFloor(subject, policy, state.lastId()) : null;
+        isStored && plan.forgets()
+            ? withFloor(subject, policy, state.highestUsedId(subject, retention))
+            : null;
     if (raised != null) {
       subjects.put(subject, subject(subject));
       forgotten.add(subject);
@@ -827,8 +840,13 @@ public final class Applier {
       reservedFrom = run.toId() == known.lastId() ? run.fromId() : reservedFrom;
       messages -= Math.max(0, run.toId() - Math.max(run.fromId(), known.firstId()) + 1);
     }
+    SubjectState after =
+        SubjectState.adopted(before.number(), known, reservedFrom, messages, nowMillis);
     subjects.put(
-        subject, SubjectState.adopted(before.number(), known, reservedFrom, messages, nowMillis));
+        subject,
+        backlog.state().incarnation().isOfRecovery()
+            ? RecoveryRules.withGaps(after, before, adopted.reserved())
+            : after);
     if (!adopted.continued()) {
       newSettings.put(subject, known.settings());
       limits.mark(subject, known.lastId(), known.bytes());

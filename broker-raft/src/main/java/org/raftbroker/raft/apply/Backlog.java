@@ -61,6 +61,13 @@ final class Backlog {
     return after.changedAt(logIndex);
   }
 
+  /** Adds only the last ID of a gap, which would otherwise fill the backlog. */
+  void addGap(Subject subject, SubjectState before, long toId) {
+    if (isOpen()) {
+      add(new BacklogRange(logIndex, subject, before.number(), toId, toId, 0, 0));
+    }
+  }
+
   /** Adds a subject that the catalog must delete. */
   void addForgotten(Subject subject, SubjectState last) {
     add(BacklogRange.forgotten(logIndex, subject, last.number()));

@@ -20,6 +20,9 @@ import org.raftbroker.config.ConfigSection;
  *     1 s. Shorter intervals make more and smaller transactions
  * @param localRetention how long nodes keep their copy of an archived message, if their disks have
  *     room; 0 s to 365 d, default 4 h. Copies that a group needs stay longer
+ * @param backupWindow how long the archive keeps evicted messages after their removal, so that
+ *     backups of this age can restore them; 0 s to 365 d, default 7 d. Has no effect unless the
+ *     cluster has such a backup
  * @param maxStepMessages most messages that move in one step, give or take a log entry; always
  *     20,000
  * @param maxStepBytes most bytes that move in one step; always 8 MiB. Each archiver holds this much
@@ -30,11 +33,18 @@ public record ArchiveConfig(
     long maxBacklogBytes,
     Duration interval,
     Duration localRetention,
+    Duration backupWindow,
     int maxStepMessages,
     long maxStepBytes) {
   public static final ArchiveConfig DEFAULT =
       new ArchiveConfig(
-          false, 8 * GIB, Duration.ofSeconds(1), Duration.ofHours(4), 20_000, 8L * MIB);
+          false,
+          8 * GIB,
+          Duration.ofSeconds(1),
+          Duration.ofHours(4),
+          Duration.ofDays(7),
+          20_000,
+          8L * MIB);
 
   public static ArchiveConfig read(ConfigSection yaml) {
     return new ArchiveConfig(
@@ -43,6 +53,7 @@ public record ArchiveConfig(
         yaml.duration("interval", DEFAULT.interval, Duration.ofMillis(10), Duration.ofHours(1)),
         yaml.duration(
             "localRetention", DEFAULT.localRetention, Duration.ZERO, Duration.ofDays(365)),
+        yaml.duration("backupWindow", DEFAULT.backupWindow, Duration.ZERO, Duration.ofDays(365)),
         DEFAULT.maxStepMessages,
         DEFAULT.maxStepBytes);
   }

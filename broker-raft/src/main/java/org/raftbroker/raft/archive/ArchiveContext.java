@@ -8,7 +8,7 @@ import org.raftbroker.storage.Catalog;
 /**
  * What the archivers of a node share.
  *
- * @param recover whether empty shards may start from what the catalog knows of them
+ * @param lastBackupMillis the latest time that a backup can restore; 0 if there is no backup
  * @param localBudgetBytes most bytes of messages that the node's disk should hold now
  */
 public record ArchiveContext(
@@ -16,7 +16,7 @@ public record ArchiveContext(
     Catalog catalog,
     Ownership ownership,
     ArchiveConfig config,
-    boolean recover,
+    LongSupplier lastBackupMillis,
     LongSupplier localBudgetBytes,
     LongSupplier clockMillis,
     Waiter waiter,

@@ -5,6 +5,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.Objects;
+import org.raftbroker.retention.Retention;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
@@ -56,19 +57,21 @@ final class CatalogPages implements Iterator<Catalog.Page> {
     return new Catalog.Page(rows, reserved);
   }
 
-  private static ArchivedSubject toRow(KnownSubject known) {
+  private ArchivedSubject toRow(KnownSubject known) {
     SubjectState state = known.state();
     // Only the newest checksum is stored. If its message is in the backlog, a later step records
     // it.
     boolean isHeadArchived = state.head().messageId() <= state.archivedId();
     return toRow(
         known,
+        reader.retention(),
         isHeadArchived ? state.head().messageId() : 0,
         isHeadArchived ? state.head().checksum() : 0);
   }
 
   /** Returns a subject's row, given its newest archived message. */
-  static ArchivedSubject toRow(KnownSubject known, long messageId, int checksum) {
+  static ArchivedSubject toRow(
+      KnownSubject known, Retention retention, long messageId, int checksum) {
     SubjectState state = known.state();
     SubjectState.Archived ever = state.archived();
     long unarchivedIds = state.lastId() - Math.max(state.archivedId(), state.firstId() - 1);
@@ -77,7 +80,7 @@ final class CatalogPages implements Iterator<Catalog.Page> {
         messages == ever.messages() ? ever.bytes() : ever.bytes() / ever.messages() * messages;
     return new ArchivedSubject(
         known.subject(),
-        state.lastId(),
+        state.highestUsedId(known.subject(), retention),
         state.archivedId(),
         messageId,
         checksum,

@@ -2,15 +2,20 @@ package org.raftbroker.raft.archive;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.SubjectState;
 
 /**
  * Local copies of archived messages that one step compares with the archive: one run of IDs for
@@ -73,17 +78,25 @@ final class LocalBatch {
   List<StoredMessage> missingFrom(Archive archive, long nowMillis) {
     List<CompletableFuture<List<StoredMessage>>> comparisons =
         runs.stream()
-            .map(
-                run ->
-                    run.messages.stream()
-                        .filter(message -> !message.isExpiredAt(nowMillis))
-                        .toList())
-            .filter(messages -> !messages.isEmpty())
+            .flatMap(run -> unexpiredBetweenGaps(run, nowMillis).stream())
             .map(messages -> compare(archive, messages))
             .toList();
     return comparisons.stream()
         .flatMap(missing -> ArchiveException.join(missing).stream())
         .toList();
+  }
+
+  /** Splits a run at its gaps, where the archive may have any number of other messages. */
+  private Collection<List<StoredMessage>> unexpiredBetweenGaps(Run run, long nowMillis) {
+    Optional<SubjectState> state = Optional.ofNullable(reader.subject(run.subject));
+    return run.messages.stream()
+        .filter(message -> !message.isExpiredAt(nowMillis))
+        .collect(
+            Collectors.groupingBy(
+                message -> state.flatMap(known -> known.nextGap(message.id())),
+                LinkedHashMap::new,
+                Collectors.toList()))
+        .values();
   }
 
   private static CompletableFuture<List<StoredMessage>> compare(

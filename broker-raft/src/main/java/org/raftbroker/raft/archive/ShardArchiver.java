@@ -84,9 +84,10 @@ final class ShardArchiver {
 
   private long nextCatalogCheckNanos;
   private long nextRemovalNanos;
+  private boolean protectsBackups;
 
-  // The subject number after which removals continue, because busy subjects are always due.
-  private long removalCursor;
+  // The subject after which removals continue, because busy subjects are always due.
+  private @Nullable SubjectState removalCursor;
 
   /** A subject's newest message in a step. */
   private record LastMessage(long id, int checksum) {
@@ -162,7 +163,12 @@ final class ShardArchiver {
     String archiveId = context.ownership().archiveId();
     boolean isUnclaimed = !archiveId.isEmpty() && !catalog.isClaimedBy(archiveId);
     if (catalog.resynchronize(
-        shard.number(), state, context.nowMillis(), new CatalogPages(reader), this::isForgotten)) {
+        shard.number(),
+        range,
+        state,
+        context.nowMillis(),
+        new CatalogPages(reader),
+        this::isForgotten)) {
       log.atInfo()
           .addKeyValue("shard", shard.number())
           .addKeyValue("archivedIndex", state.archivedIndex())
@@ -289,18 +295,22 @@ final class ShardArchiver {
     if (context.nanoTime() - nextRemovalNanos < 0) {
       return false;
     }
-    List<KnownSubject> page = reader.archiveRemovalsDue(removalCursor, MAX_REMOVALS);
+long windowStartMillis = context.nowMillis() - config.backupWindow().toMillis();
+    protectsBackups = context.lastBackupMillis().getAsLong() > windowStartMillis;
+    List<KnownSubject> page = reader.archiveRemovalsDue(removalCursor, protectsBackups ? windowStartMillis : Long.MAX_VALUE, MAX_REMOVALS);
     List<KnownSubject> due =
         page.stream()
             .filter(known -> known.state().archiveRemovedId() < lastRemovableId(known))
             .toList();
     List<CompletableFuture<Long>> removals = new ArrayList<>();
     List<MarkRemoved> marks = new ArrayList<>();
+
 boolean hasMore = page.size() == MAX_REMOVALS;
-    long nextCursor = hasMore ? page.get(MAX_REMOVALS - 1).state().number() : 0;
+    SubjectState nextCursor = hasMore ? page.get(MAX_REMOVALS - 1).state() : null;
     long deadlineNanos = context.nanoTime() + REMOVAL_STEP_NANOS;
     due.stream().limit(CONCURRENT_REMOVALS).forEach(known -> removals.add(startRemoval(known)));
     for (int i = 0; i < removals.size(); i++) {
+
       long upToId = ArchiveException.join(removals.get(i));
       marks.add(new MarkRemoved(due.get(i).subject(), upToId));
       hasMore |= upToId < lastRemovableId(due.get(i));
@@ -310,7 +320,7 @@ boolean hasMore = page.size() == MAX_REMOVALS;
     }
     if (removals.size() < due.size()) {
       hasMore = true;
-      nextCursor = due.get(removals.size() - 1).state().number();
+      nextCursor = due.get(removals.size() - 1).state();
     }
     context.proposals(shard).proposeAll(marks);
     removalCursor = nextCursor;
@@ -328,10 +338,11 @@ boolean hasMore = page.size() == MAX_REMOVALS;
         Math.max(reader.lastTimeMillis(), context.nowMillis()));
   }
 
-  /** Leaves out messages that are not archived yet, because they may still be written. */
-  private static long lastRemovableId(KnownSubject known) {
-    return Math.min(known.state().firstId() - 1, known.state().archivedId());
-  }
+  /** Leaves out messages that may still be written, and those that a backup expects. */
+  private long lastRemovableId(KnownSubject known) {
+    SubjectState state = known.state();
+    long lastId = Math.min(state.firstId() - 1, state.archivedId());
+    return protectsBackups && state.hold().toId() > 0 ? Math.min(lastId, state.hold().toId()) : lastId; }
 
   /** Reads the messages of a run; returns false if another leader has moved them meanwhile. */
   private boolean read(BacklogRange run, List<StoredMessage> messages) {
@@ -406,8 +417,8 @@ boolean hasMore = page.size() == MAX_REMOVALS;
     }
     KnownSubject known = new KnownSubject(subject, after, reader.settings(subject));
     return last == null
-        ? CatalogPages.toRow(known, 0, 0)
-        : CatalogPages.toRow(known, last.id(), last.checksum());
+        ? CatalogPages.toRow(known, reader.retention(), 0, 0)
+        : CatalogPages.toRow(known, reader.retention(), last.id(), last.checksum());
   }
 
   /** Returns the whole reserved run whose newest part is this one, so that it stays one row. */

@@ -103,7 +103,7 @@ public final class ShardTier {
 
   /** Works on any node, because the leader watches the checkpoint. */
   private void requestResynchronization() {
-    if (context.nanoTime() - nextRequestNanos >= 0) {
+    if (context.nanoTime() - nextRequestNanos >= 0 && !isDrill()) {
       ArchiveException.join(
           context
               .archive()
@@ -118,13 +118,18 @@ public final class ShardTier {
     return leading == null || !isTiered() ? StepResult.IDLE : leading.evictor.step();
   }
 
+  /** A drill only reads the databases, which still belong to the original cluster. */
+  private boolean isDrill() {
+    return shard.reader().retention().isDrill();
+  }
+
   private boolean isTiered() {
     return shard.reader().archive().isTiered(shard.reader().level());
   }
 
   private @Nullable Term currentTerm() {
     OptionalLong number = shard.leadingTerm();
-    if (number.isEmpty()) {
+    if (number.isEmpty() || isDrill()) {
       term = null;
       return null;
     }

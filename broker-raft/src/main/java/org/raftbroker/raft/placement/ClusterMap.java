@@ -25,6 +25,7 @@ import org.raftbroker.message.Layout;
  * @param backupMillis the latest time that a backup can restore; 0 if none was made
  * @param targetShards shards are split until there are so many; 0 if none ever was
  * @param archiveId also recorded in both databases; empty until the cluster has claimed them
+ * @param originId the ID of the cluster before its first recovery; empty if it was never recovered
  */
 public record ClusterMap(
     int replicas,
@@ -37,6 +38,7 @@ public record ClusterMap(
     long backupMillis,
     int targetShards,
     String archiveId,
+    String originId,
     UnknownFields unknown) {
 
   public ClusterMap {
@@ -58,6 +60,7 @@ public record ClusterMap(
         Levels.ofNewCluster(),
         0,
         0,
+        "",
         "",
         UnknownFields.NONE);
   }
@@ -126,6 +129,7 @@ public record ClusterMap(
             backupMillis,
             targetShards,
             archiveId,
+            originId,
             unknown);
     return map.commonLevel() == commonLevel() ? map : map.withLevels(levels.withTimer(0, 0));
   }
@@ -142,6 +146,7 @@ public record ClusterMap(
         backupMillis,
         targetShards,
         archiveId,
+        originId,
         unknown);
   }
 
@@ -163,6 +168,7 @@ public record ClusterMap(
         backupMillis,
         targetShards,
         archiveId,
+        originId,
         unknown);
   }
 
@@ -192,6 +198,7 @@ public record ClusterMap(
         backupMillis,
         target,
         archiveId,
+        originId,
         unknown);
   }
 
@@ -207,6 +214,7 @@ public record ClusterMap(
         backupMillis,
         targetShards,
         archiveId,
+        originId,
         unknown);
   }
 
@@ -222,6 +230,7 @@ public record ClusterMap(
         backupMillis,
         targetShards,
         archiveId,
+        originId,
         unknown);
   }
 
@@ -237,6 +246,7 @@ public record ClusterMap(
         backupMillis,
         targetShards,
         archiveId,
+        originId,
         unknown);
   }
 
@@ -252,6 +262,7 @@ public record ClusterMap(
         millis,
         targetShards,
         archiveId,
+        originId,
         unknown);
   }
 
@@ -267,6 +278,24 @@ public record ClusterMap(
         backupMillis,
         targetShards,
         claimed,
+        originId,
+        unknown);
+  }
+
+  /** Returns this map of a recovered cluster, with what it keeps of the earlier cluster's map. */
+  public ClusterMap inheriting(ClusterMap earlier) {
+    return new ClusterMap(
+        replicas,
+        paused,
+        members,
+        placements,
+        earlier.accessPolicy,
+        id,
+        earlier.levels.recovered(),
+        Math.max(backupMillis, earlier.backupMillis),
+        targetShards,
+        earlier.archiveId,
+        earlier.originId.isEmpty() ? earlier.id : earlier.originId,
         unknown);
   }
 }

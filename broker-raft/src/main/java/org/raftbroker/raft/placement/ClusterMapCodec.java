@@ -35,6 +35,7 @@ public final class ClusterMapCodec {
             .setBackupMillis(map.backupMillis())
             .setTargetShards(map.targetShards())
             .setArchiveId(map.archiveId())
+            .setOriginId(map.originId())
             .setLevel(map.levels().level())
             .setTargetLevel(map.levels().target())
             .setSupportedSinceMillis(map.levels().supportedSinceMillis())
@@ -99,6 +100,7 @@ public final class ClusterMapCodec {
         proto.getBackupMillis(),
         proto.getTargetShards(),
         proto.getArchiveId(),
+        proto.getOriginId(),
         UnknownFields.of(proto));
   }
 

@@ -39,9 +39,9 @@ public record Levels(int level, int target, long supportedSinceMillis, long fina
                 .formatted(needed));
   }
 
-  /** Returns the levels of a restored cluster, whose shards may not all have reached the target. */
-  public Levels restored() {
-    return new Levels(FeatureLevel.FIRST, target, 0, 0);
+  /** Returns the levels after a recovery, which needs level 3. Some shards may not have it yet. */
+  Levels recovered() {
+    return new Levels(FeatureLevel.FIRST, Math.max(target, FeatureLevel.ISOLATION), 0, 0);
   }
 
   public Levels reached(int reached) {

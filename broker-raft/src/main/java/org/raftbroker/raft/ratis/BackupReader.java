@@ -21,6 +21,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServer;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
@@ -126,11 +127,15 @@ final class BackupReader implements BackupSource, AutoCloseable {
     if (store == null || data.disk.isLow()) {
       throw unavailable("this node's replica is stopped, or its disk is nearly full");
     }
-    if (store.reader().archive().open()) {
+    if (store.reader().retention().isDrill()) {
       throw new BrokerException(
           Reason.BACKUP_REFUSED,
-          "with archive.enabled, the messages are in Cassandra and PostgreSQL; back up these"
-              + " databases (docs/backup.md)");
+          "this cluster is a recovery drill (restore.drill), whose backups would replace those of the original cluster");
+    }
+    if (store.reader().archive().open() && store.reader().level() < FeatureLevel.ISOLATION) {
+      throw new BrokerException(
+          Reason.BACKUP_REFUSED,
+          "backups with archive.enabled need feature level 3; run \"brokerctl cluster finalize\"");
     }
     List<String> others =
         leases.entrySet().stream()

@@ -10,9 +10,9 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.Layout;
 
@@ -179,25 +179,35 @@ final class BootstrapRecord {
     firstDisks = new TreeMap<>(disks);
     firstVoters.putAll(firstVotersByShard);
     pending.addAll(firstVotersByShard.keySet());
-    // A restored cluster keeps the level of its backup, which the node learns when it registers.
-    int firstLevel = restored.isEmpty() ? FeatureLevel.supported() : FeatureLevel.FIRST;
+    // A restored cluster may have a higher level, which the node learns when it registers.
+    int firstLevel = restored.isEmpty() ? FeatureLevel.supported() : FeatureLevel.ISOLATION;
     write(State.BOOTSTRAPPED, ClusterId.of(disks), firstLevel);
   }
 
-  /** Returns the backup with which the cluster began; empty if none, or if this disk came later. */
+  /**
+   * Returns the recovery plan with which the cluster began; empty if none, or if this disk came
+   * later.
+   */
   String restorePoint() {
     return restorePoint;
   }
 
-  /** Records that this disk has left its cluster, and begins a new one with all shards. */
-  synchronized void beginAlone(String selfId, String disk, int shards) throws IOException {
-    firstDisks = new TreeMap<>(Map.of(selfId, disk));
-    for (int shard = 0; shard < shards; shard++) {
-      firstVoters.put(shard, List.of(selfId));
-      pending.add(shard);
-    }
-    // The disk is the same as before, and may do this again, so its name cannot give the id.
-    write(State.BOOTSTRAPPED, UUID.randomUUID().toString(), level);
+  /**
+   * Records that this disk continues under a new cluster ID.
+   *
+   * @param staged the shards that restart with this node as their only voter
+   * @param shards the number of shards in the cluster
+   */
+  synchronized void recover(
+      String newId, String plan, String selfId, Set<Integer> staged, int shards)
+      throws IOException {
+    restorePoint = plan;
+    firstDisks = new TreeMap<>();
+    staged.forEach(shard -> firstVoters.put(shard, List.of(selfId)));
+    pending.addAll(staged);
+    // A lagging parent must not recreate a shard that has restarted with other voters.
+    IntStream.range(0, shards).forEach(shard -> firstVoters.putIfAbsent(shard, List.of()));
+    write(State.BOOTSTRAPPED, newId, Math.max(level, FeatureLevel.ISOLATION));
   }
 
   /** Records that the cluster exists, and that this disk joins it empty. */

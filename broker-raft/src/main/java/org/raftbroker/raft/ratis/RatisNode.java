@@ -2,8 +2,6 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -74,7 +72,7 @@ public final class RatisNode implements AutoCloseable {
   private final ReplicatedShards shards;
   private final Splits splits;
   private final ShardMaintenance maintenance;
-  private final RocksStores stores;
+
   private final BackupReader backups;
   final Scrub scrub;
   private volatile ApplyListener listener = new ApplyListener() {};
@@ -169,7 +167,7 @@ public final class RatisNode implements AutoCloseable {
 
     this.maintenance =
         new ShardMaintenance(shared, settings.raft, data.disk, replicas, shards, this::mapToFollow);
-    this.stores = stores;
+
     this.backups = new BackupReader(data, replicas, shards, clockMillis, scheduler);
     this.scrub =
         new Scrub(
@@ -322,8 +320,8 @@ public final class RatisNode implements AutoCloseable {
    *
    * @param firstDisks the disks of all first members, as they have agreed
    * @param placements by shard, the same on all first members
-   * @param restorePoint the backup from which the replicas were {@link #stage}d; empty if they
-   *     start empty
+   * @param restorePoint the recovery plan by which the replicas were staged; empty if they start
+   *     empty
    */
   public void bootstrap(
       SortedMap<String, String> firstDisks,
@@ -348,19 +346,12 @@ public final class RatisNode implements AutoCloseable {
     splits.clearStaging();
   }
 
-  /** Returns the backup with which the cluster began; empty if none, or if this disk came later. */
+  /**
+   * Returns the recovery plan with which the cluster began; empty if none, or if this disk came
+   * later.
+   */
   public String restorePoint() {
     return bootstrap.restorePoint();
-  }
-
-  /** Returns a directory for the input of {@link #stage}. It stays until the node has replicas. */
-  public Path stagingDirectory(String name) throws IOException {
-    return Files.createDirectories(data.staging().resolve(name));
-  }
-
-  /** Begins to make the first replicas from checkpoints, before {@link #bootstrap}. */
-  public StagedShards stage(Layout ofCheckpoints) {
-    return new StagedShards(data, stores, ofCheckpoints);
   }
 
   public BackupSource backups() {

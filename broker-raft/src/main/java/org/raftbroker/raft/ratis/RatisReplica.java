@@ -135,6 +135,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   /** Replaces whatever is here by a {@link StagedReplica}. Can be repeated after a crash. */
   private void takeStaged() throws IOException {
+    quarantine.lift();
     SnapshotDirectory.deleteTree(logDirectory());
     SnapshotDirectory.deleteTree(home.root());
     if (Files.exists(home.root().resolveSibling("."))) {

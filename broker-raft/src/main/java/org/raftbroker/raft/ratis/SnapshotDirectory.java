@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -50,8 +51,12 @@ final class SnapshotDirectory implements StateMachineStorage {
 
   /** Returns the index of the latest snapshot in a state machine's directory; -1 if none. */
   static long latestIndex(Path stateMachineDirectory) throws IOException {
-    List<Named> snapshots = newestFirst(stateMachineDirectory);
-    return snapshots.isEmpty() ? -1 : snapshots.get(0).at.getIndex();
+    return latestEntry(stateMachineDirectory).map(TermIndex::getIndex).orElse(-1L);
+  }
+
+  /** Returns the last entry of the latest snapshot in a state machine's directory, if any. */
+  static Optional<TermIndex> latestEntry(Path stateMachineDirectory) throws IOException {
+    return newestFirst(stateMachineDirectory).stream().map(Named::at).findFirst();
   }
 
   /** Returns the latest snapshot in a state machine's directory. */

@@ -1,23 +1,20 @@
 package org.raftbroker.raft.ratis;
 
-import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.UnaryOperator;
-import org.raftbroker.group.Group;
+import java.util.function.Function;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
-import org.raftbroker.raft.placement.ClusterMap;
-import org.raftbroker.raft.placement.ClusterMapCodec;
-import org.raftbroker.storage.VersionedMap;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
@@ -26,7 +23,7 @@ import org.raftbroker.storage.rocksdb.RocksStores;
  * earlier cluster. The result is a snapshot without a log, which takes the replica's place when
  * that first starts. The same input gives the same content on every node. One thread; blocks.
  */
-final class StagedReplica implements AutoCloseable {
+public final class StagedReplica implements AutoCloseable {
   private final Path result;
   private final Path work;
   final RocksShardStore store;
@@ -53,6 +50,10 @@ final class StagedReplica implements AutoCloseable {
     return new StagedReplica(data, stores, shard, copy -> stores.restore(checkpoint, copy));
   }
 
+  static StagedReplica empty(DataDirectory data, RocksStores stores, int shard) throws IOException {
+    return new StagedReplica(data, stores, shard, directory -> {});
+  }
+
   /** Makes the new shard of an entry that splits a store, and is the next one for that store. */
   static StagedReplica splitFrom(
       DataDirectory data, RocksStores stores, RocksShardStore parent, Entry entry)
@@ -73,40 +74,36 @@ final class StagedReplica implements AutoCloseable {
     store.write(Applier.apply(store.view(), entry).changes());
   }
 
-  /**
-   * Skips ids, pauses all groups, and completes the replica.
-   *
-   * @param newMap turns the earlier cluster's map into the new one's, if this shard keeps it
-   */
-  void finish(UnaryOperator<ClusterMap> newMap) throws IOException {
-    List<Command> commands = new ArrayList<>(List.of(new Command.SkipIds()));
-    for (Group group : store.reader().groups("", Group.MAX_COUNT)) {
-      commands.add(new Command.ReplaceGroup(group.name(), group.revision(), paused(group)));
-    }
-    VersionedMap map = store.reader().clusterMap();
-    if (map.version() > 0 && store.reader().split().range().number() == 0) {
-      ClusterMap earlier = ClusterMapCodec.decode(ByteString.copyFrom(map.content()));
-      commands.add(
-          new Command.ReplaceClusterMap(
-              map.version(), ClusterMapCodec.encode(newMap.apply(earlier))));
-    }
+  /** Applies a command that is in no log. The log time does not change. */
+  public void apply(Command command) {
     apply(
         new Entry(
-            Math.max(1, store.appliedTerm()),
+            term(),
             store.appliedIndex() + 1,
-            0, // the log's time stays as it is
-            commands.stream().map(one -> new Submission(Submission.NO_ORIGIN, 0, one)).toList()));
-    writeSnapshot();
+            0,
+            List.of(new Submission(Submission.NO_ORIGIN, 0, command))));
   }
 
-  private static Group paused(Group group) {
-    // The copies of a group in all shards must keep equal revisions, and none may become 0.
-    long revision = group.revision() == -1 ? 1 : group.revision() + 1;
-    return group.withSettings(group.settings().toBuilder().setPaused(true).build(), revision);
+  /** Writes what one of the recovery rules decides. */
+  public void write(Function<RecoveryRules, Changes> rule) {
+    store.write(rule.apply(new RecoveryRules(store.view(), term(), store.appliedIndex() + 1)));
+  }
+
+  /** Returns a path for temporary data, which {@link #close} deletes. */
+  public Path scratchFile() {
+    return work.resolve("scratch");
+  }
+
+  public ShardView view() {
+    return store.view();
+  }
+
+  private long term() {
+    return Math.max(1, store.appliedTerm());
   }
 
   /** Completes the replica as it is. */
-  void writeSnapshot() throws IOException {
+  public void writeSnapshot() throws IOException {
     Path group = work.resolve("group");
     Path snapshots = Files.createDirectories(group.resolve("sm"));
     store.checkpoint(

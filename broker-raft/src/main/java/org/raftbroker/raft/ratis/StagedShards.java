@@ -1,19 +1,19 @@
 package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.raft.BackupSource.EncodedEntry;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
-import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
 /**
@@ -31,7 +31,7 @@ public final class StagedShards implements AutoCloseable {
   private final Map<Integer, HashRange> ranges = new TreeMap<>();
   private final Set<Integer> atEnd = new HashSet<>();
 
-  StagedShards(DataDirectory data, RocksStores stores, Layout atCheckpoints) {
+  public StagedShards(DataDirectory data, RocksStores stores, Layout atCheckpoints) {
     this.data = data;
     this.stores = stores;
     this.atCheckpoints = atCheckpoints;
@@ -48,6 +48,18 @@ public final class StagedShards implements AutoCloseable {
     StagedReplica replica = StagedReplica.of(data, stores, shard, checkpoint);
     here.put(shard, replica);
     return replica.store.appliedIndex();
+  }
+
+  /** Begins a replica with an empty store. */
+  public StagedReplica addEmpty(int shard) throws IOException {
+    StagedReplica replica = StagedReplica.empty(data, stores, shard);
+    here.put(shard, replica);
+    return replica;
+  }
+
+  /** Returns a directory for a checkpoint. It stays until the node's replicas have started. */
+  public Path downloadDirectory(String name) throws IOException {
+    return Files.createDirectories(data.staging().resolve(name));
   }
 
   /**
@@ -88,27 +100,22 @@ public final class StagedShards implements AutoCloseable {
   }
 
   /**
-   * Skips ids, pauses all groups, and completes the replicas.
+   * Returns this node's replicas by shard. A store may have more subjects than its shard keeps.
    *
-   * @param newMap turns the earlier cluster's map into the new one's
-   * @throws IOException also if the shards would not have each subject exactly once
+   * @throws IOException if a subject would have no shard
    */
-  public void finish(UnaryOperator<ClusterMap> newMap) throws IOException {
+  public Map<Integer, StagedReplica> replicas() throws IOException {
     for (int shard = 0; shard < ranges.size(); shard++) {
       HashRange expected = layout().range(shard);
       StagedReplica replica = here.get(shard);
-      HashRange stored = replica == null ? expected : replica.store.reader().split().range();
-      boolean wasNeverSplit =
-          stored.equals(HashRange.ALL) && expected.modulus() == layout().first();
-      if (!expected.equals(ranges.get(shard)) || !(wasNeverSplit || expected.equals(stored))) {
+      if (!expected.equals(ranges.get(shard))
+          || (replica != null && replica.view().split().range().modulus() > expected.modulus())) {
         throw new IOException(
             "the copy of shard %s does not fit the others, because a split was in progress; use another survivor, or restore another time"
                 .formatted(shard));
       }
     }
-    for (StagedReplica replica : here.values()) {
-      replica.finish(newMap);
-    }
+    return Collections.unmodifiableMap(here);
   }
 
   @Override

@@ -5,21 +5,21 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
-import java.util.function.BiFunction;
+import java.util.Set;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.raftbroker.message.Layout;
-import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.proto.cluster.DiskReport;
+import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The data directory of a node whose cluster has lost its majority for good. On request, the node's
- * next start makes it the only member of a new cluster, with everything in its log. The new cluster
- * has another id, so other disks that return are refused.
+ * The data directory of a node after a shard has permanently lost its quorum. On request, the
+ * node's next start applies a recovery plan, and continues under a new cluster ID. Lost disks that
+ * return are therefore rejected.
  *
  * @param root the data directory; a running node may be using it
  */
@@ -29,100 +29,117 @@ public record Survivor(Path root, String cluster, int firstShards) {
   /** A forgotten request must not split a cluster that has recovered by itself. */
   public static final Duration REQUEST_LIFE = Duration.ofMinutes(10);
 
-  private static final String CLUSTER_ID = "clusterId";
+  private static final String PLAN = "plan";
+
+  /** A membership change that is not applied yet is within this many segments of the log's end. */
+  private static final int SCANNED_SEGMENTS = 2;
 
   /**
-   * Returns one line for each shard: where its log ends.
+   * Describes the complete replicas on the disk.
    *
-   * @throws IOException if a replica is missing or incomplete, or this program is too old for it
+   * @throws IOException if the disk cannot be read, or this program is too old for it
    */
-  public List<String> describe() throws IOException {
-    int shards = bootstrap().layout(firstShards).count();
-    List<String> lines = new ArrayList<>();
-    for (int shard = 0; shard < shards; shard++) {
-      if (!Files.exists(logOf(shard)) || DataDirectory.quarantine(root, shard).mark() != null) {
-        throw new IOException(
-            "%s has no complete replica of shard %s; use another survivor, or restore a backup"
-                .formatted(root, shard));
-      }
-      lines.add("shard %s: %s".formatted(shard, end(shard)));
-    }
-    return lines;
-  }
-
-  private String end(int shard) throws IOException {
-    List<LogFiles.Segment> segments = new LogFiles(logOf(shard)).segments();
-    for (int i = segments.size() - 1; i >= 0; i--) {
-      List<LogEntryProto> changes =
-          LogScan.entries(Files.readAllBytes(segments.get(i).file())).stream()
-              .filter(LogEntryProto::hasStateMachineLogEntry)
-              .toList();
-      if (!changes.isEmpty()) {
-        LogEntryProto last = changes.get(changes.size() - 1);
-        long millis = StagedShards.timeMillis(BackupReader.encoded(last));
-        return "this node has the log until %s (entry %s)"
-            .formatted(Instant.ofEpochMilli(millis), last.getIndex());
+  public DiskReport.Builder inspect() throws IOException {
+    BootstrapRecord bootstrap = bootstrap();
+    DiskReport.Builder report =
+        DiskReport.newBuilder()
+            .setClusterId(bootstrap.clusterId())
+            .setShards(bootstrap.layout(firstShards).count());
+    for (int shard = 0; shard < report.getShards(); shard++) {
+      if (Files.exists(logOf(shard)) && DataDirectory.quarantine(root, shard).mark() == null) {
+        report.addReplicas(inspect(shard, bootstrap.firstVoters(shard)));
       }
     }
-    return "this node has a snapshot, and no log after it";
+    return report;
   }
 
-  /** Asks the next start, within {@link #REQUEST_LIFE}, to begin a new cluster. */
-  public void request() throws IOException {
-    Properties request = new Properties();
-    request.setProperty(CLUSTER_ID, bootstrap().clusterId());
-    Durable.write(requestFile(), request, "The next start begins a new cluster.");
-  }
-
-  /**
-   * Begins the new cluster if that was requested. Call it before the replicas start. Until its last
-   * step, the old files stay as they are.
-   *
-   * @param newMap turns the old cluster's map into that of a new one with so many shards
-   */
-  public void beginIfRequested(
-      DataDirectory data,
-      RocksStores stores,
-      String selfId,
-      BiFunction<ClusterMap, Integer, ClusterMap> newMap)
+  private DiskReport.Replica.Builder inspect(int shard, List<String> firstVoters)
       throws IOException {
+    var replica =
+        DiskReport.Replica.newBuilder().setShard(shard).setIndex(-1).addAllVoters(firstVoters);
+    SnapshotDirectory.latestEntry(logOf(shard).resolve("sm"))
+        .ifPresent(last -> replica.setTerm(last.getTerm()).setIndex(last.getIndex()));
+    Path appliedVoters = logOf(shard).resolve("current").resolve("raft-meta.conf");
+    if (Files.exists(appliedVoters)) {
+      setVoters(replica, LogEntryProto.parseFrom(Files.readAllBytes(appliedVoters)));
+    }
+    List<LogFiles.Segment> segments = new LogFiles(logOf(shard)).segments();
+    for (LogFiles.Segment segment :
+        segments.subList(Math.max(0, segments.size() - SCANNED_SEGMENTS), segments.size())) {
+      for (LogEntryProto entry : LogScan.entries(Files.readAllBytes(segment.file()))) {
+        if (entry.hasStateMachineLogEntry()) {
+          replica.setTimeMillis(StagedShards.timeMillis(BackupReader.encoded(entry)));
+        }
+        if (entry.getIndex() > replica.getIndex()) {
+          setVoters(replica.setTerm(entry.getTerm()).setIndex(entry.getIndex()), entry);
+        }
+      }
+    }
+    return replica;
+  }
+
+  private static void setVoters(DiskReport.Replica.Builder replica, LogEntryProto entry) {
+    if (entry.hasConfigurationEntry()) {
+      replica.clearVoters().clearFormerVoters();
+      entry
+          .getConfigurationEntry()
+          .getPeersList()
+          .forEach(peer -> replica.addVoters(peer.getId().toStringUtf8()));
+      entry
+          .getConfigurationEntry()
+          .getOldPeersList()
+          .forEach(peer -> replica.addFormerVoters(peer.getId().toStringUtf8()));
+    }
+  }
+
+  /** Returns the plan that gave the disk its cluster ID, as text; empty if there is none. */
+  public String appliedPlan() throws IOException {
+    return bootstrap().restorePoint();
+  }
+
+  /** Asks the next start, within {@link #REQUEST_LIFE}, to apply a plan. */
+  public void request(String plan) throws IOException {
+    Properties request = new Properties();
+    request.setProperty(PLAN, plan);
+    Durable.write(requestFile(), request, "The next start applies this recovery plan.");
+  }
+
+  /** Returns the requested plan, as text; empty if there is none, or if it has expired. */
+  public String requestedPlan() throws IOException {
     if (!Files.exists(requestFile())) {
-      return;
+      return "";
     }
     Instant requested = Files.getLastModifiedTime(requestFile()).toInstant();
-    try {
-      if (Duration.between(requested, Instant.now()).abs().compareTo(REQUEST_LIFE) > 0) {
-        log.atWarn().addKeyValue("requested", requested).log("--force-new-cluster has expired");
-      } else if (data.clusterId().equals(Durable.read(requestFile()).getProperty(CLUSTER_ID))) {
-        List<String> ends = describe();
-        int shards = stage(data, stores, newMap);
-        data.bootstrap().beginAlone(selfId, data.disk(), shards);
-        log.atWarn()
-            .addKeyValue("clusterId", data.clusterId())
-            .addKeyValue("kept", ends)
-            .log("began a new cluster with this node alone; groups are paused");
-      }
-    } finally {
-      Files.delete(requestFile());
+    if (Duration.between(requested, Instant.now()).abs().compareTo(REQUEST_LIFE) > 0) {
+      log.atWarn().addKeyValue("requested", requested).log("--force-new-cluster has expired");
+      return "";
     }
+    return Durable.read(requestFile()).getProperty(PLAN, "");
   }
 
-  /** Stages all shards, and returns their number. */
-  private int stage(
-      DataDirectory data, RocksStores stores, BiFunction<ClusterMap, Integer, ClusterMap> newMap)
+  public void clearRequest() throws IOException {
+    Files.deleteIfExists(requestFile());
+  }
+
+  /**
+   * Switches the disk to the new cluster, after its shards were staged. Replicas of shards that
+   * restart on other nodes are set aside.
+   */
+  public void commit(
+      DataDirectory data, RecoveryPlan plan, String planText, String selfId, Set<Integer> staged)
       throws IOException {
-    Layout onDisk = data.bootstrap().layout(firstShards);
-    try (StagedShards staged = new StagedShards(data, stores, onDisk)) {
-      for (int shard = 0; shard < onDisk.count(); shard++) {
-        stage(data, stores, shard, staged);
+    for (int shard = 0; shard < plan.getShardsCount(); shard++) {
+      boolean isReplaced = plan.getShards(shard).getSource() != ShardRecovery.Source.QUORUM;
+      if (isReplaced && !staged.contains(shard) && Files.exists(logOf(shard))) {
+        data.quarantine(shard)
+            .set(new Quarantine.Mark(Quarantine.Step.LEFT, "a recovery chose another copy", false));
       }
-      int shards = staged.layout().count();
-      staged.finish(earlier -> newMap.apply(earlier, shards));
-      return shards;
     }
+    data.bootstrap().recover(plan.getClusterId(), planText, selfId, staged, plan.getShardsCount());
   }
 
-  private void stage(DataDirectory data, RocksStores stores, int shard, StagedShards staged)
+  /** Stages a shard from this disk's replica, whose files stay unchanged. */
+  public void stage(DataDirectory data, RocksStores stores, int shard, StagedShards staged)
       throws IOException {
     Path store = data.store(shard).current();
     Path snapshots = logOf(shard).resolve("sm");

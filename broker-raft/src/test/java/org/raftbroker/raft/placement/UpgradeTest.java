@@ -78,7 +78,7 @@ class UpgradeTest {
 
   @Test
   void aRestoredClusterRaisesItsShardsAgain() {
-    assertThat(new Levels(2, 2, NOW, DUE).restored()).isEqualTo(new Levels(1, 2, 0, 0));
+    assertThat(new Levels(2, 2, NOW, DUE).recovered()).isEqualTo(new Levels(1, 3, 0, 0));
   }
 
   private static ClusterMember member(String id, int level) {

@@ -115,7 +115,7 @@ final class ArchivingTest {
   private static final RaftConfig QUICK =
       new RaftConfig(Duration.ofMillis(400), 4 << 20, 96 << 20, 1 << 20, 100, 10, 64 << 20);
   private static final ArchiveConfig SMALL_STEPS =
-      new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ZERO, 40, 1 << 20);
+      new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ZERO, Duration.ofDays(1), 40, 1 << 20);
   private static final String ARCHIVE_ID = "archiving";
   private static final AtomicInteger NAMES = new AtomicInteger();
   private static final ArchiveObserver NOBODY =
@@ -147,7 +147,8 @@ final class ArchivingTest {
   private volatile long budgetBytes = Long.MAX_VALUE;
   private volatile @Nullable String shortfall;
   private CassandraArchive archive = openArchive();
-  private Catalog catalog = openCatalog();
+  private volatile long lastBackupMillis;
+ private PostgresCatalog catalog = openCatalog();
 
   @BeforeAll
   static void startServers() throws IOException {
@@ -185,7 +186,7 @@ final class ArchivingTest {
         SystemScheduler.create("test", 1));
   }
 
-  private Catalog openCatalog() {
+  private PostgresCatalog openCatalog() {
     if (postgres == null) {
       throw new IllegalStateException("PostgreSQL was not started");
     }
@@ -222,7 +223,7 @@ final class ArchivingTest {
   @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.ISOLATION})
   void whatIsArchivedIsReadAtEveryNode(int clusterLevel) throws Exception {
     level = clusterLevel;
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 300);
       assertThat(node.shard(0).reserve(orders, 5).join()).isEqualTo(305);
@@ -256,17 +257,17 @@ final class ArchivingTest {
   }
 
   @Test
-  void bothHalvesOfASplitArchiveTheirOwnSubjectsAndAreRecoveredAsOne() throws Exception {
+  void bothHalvesOfASplitArchiveTheirOwnSubjects() throws Exception {
     List<Subject> subjects =
         IntStream.range(0, 8).mapToObj(i -> new Subject(orders.name() + "." + i)).toList();
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       subjects.forEach(subject -> publish(cluster.node("n1"), subject, 1, 3));
       awaitAllArchived(cluster);
       stopArchivers();
       subjects.forEach(subject -> publish(cluster.node("n1"), subject, 4, 5));
       cluster.split(HashRange.ALL);
       subjects.forEach(subject -> publish(cluster.node("n2"), subject, 6, 6));
-      startArchivers(cluster, false);
+      startArchivers(cluster);
 
       await()
           .atMost(ThreeReplicas.PATIENCE)
@@ -285,20 +286,7 @@ final class ArchivingTest {
       stopArchivers();
     }
 
-    try (ThreeReplicas recovered = start("second", true)) {
-      awaitOpen(recovered);
-      recovered.split(HashRange.ALL);
-      for (Subject subject : subjects) {
-        assertThat(recovered.node("n1").body(subject, 6)).isEqualTo("m6");
-        long id = recovered.node("n1").publish(subject, "new").id(0);
-        assertThat(id).isGreaterThan(ArchiveState.SKIPPED_IDS);
-        await()
-            .atMost(ThreeReplicas.PATIENCE)
-            .until(() -> archivedSubject(subject).archivedId() == id);
-      }
-    } finally {
-      stopArchivers();
-    }
+    
   }
 
   /** The points at which an archiver's step may crash. */
@@ -314,7 +302,7 @@ final class ArchivingTest {
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.MATCH_NONE, names = ".*_REMOVAL")
   void aStepThatCrashesIsDoneAgain(CrashPoint point) throws Exception {
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n2");
       publish(node, orders, 1, 60);
       crashAt.set(point);
@@ -335,7 +323,7 @@ final class ArchivingTest {
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.MATCH_ALL, names = ".*_REMOVAL")
   void whatIsPurgedLeavesTheArchive(CrashPoint point) throws Exception {
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 2_100);
       awaitAllArchived(cluster);
@@ -373,7 +361,7 @@ final class ArchivingTest {
 
   @Test
   void aForgottenSubjectLeavesTheArchiveAndContinuesAboveItsIds() throws Exception {
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       var policy =
           new RetentionPolicy(SubjectPattern.ALL, new SubjectSettings(0, 0, 0, 1, 0), false, 1);
@@ -402,7 +390,7 @@ final class ArchivingTest {
 
   @Test
   void settledMessagesAreRemovedFromTheArchive() throws Exception {
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       var policy = new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, true, 0);
       var settings = LogGroupSettings.newBuilder().addSubjects(">").build();
@@ -467,7 +455,7 @@ final class ArchivingTest {
   @Test
   void whatTheArchiveHasNotSyncedIsKeptAndWrittenAgain() throws Exception {
     level = FeatureLevel.FIRST; // later levels also read each message back before they evict it
-    try (ThreeReplicas cluster = start("unsynced", false)) {
+    try (ThreeReplicas cluster = start("unsynced")) {
       durability.set(Durability.PENDING);
       publish(cluster.node("n1"), orders, 1, 100);
       await()
@@ -494,7 +482,7 @@ final class ArchivingTest {
    */
   @Test
   void whatIsTooOldLeavesAnArchiveThatIsSlow() throws Exception {
-    try (ThreeReplicas cluster = start("slow", false)) {
+    try (ThreeReplicas cluster = start("slow")) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 100);
       awaitEvicted(cluster, orders);
@@ -519,7 +507,7 @@ final class ArchivingTest {
   /** Rows that Cassandra had lost used to pass as expired, and groups dropped their jobs. */
   @Test
   void aLostRowIsAnErrorUntilAnOperatorSkipsIt() throws Exception {
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n2");
       publish(node, orders, 1, 3);
       node.shard(0)
@@ -559,7 +547,7 @@ final class ArchivingTest {
   @Test
   void localCopiesRefillTheArchive() throws Exception {
     keepLocalCopies();
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       publish(cluster.node("n1"), orders, 1, 100);
       awaitAllArchived(cluster);
 
@@ -577,7 +565,7 @@ final class ArchivingTest {
   @Test
   void evictionWaitsForGroupsAndReplicationAndVerifiesEachRow() throws Exception {
     shortfall = "one copy";
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       var settings = LogGroupSettings.newBuilder().addSubjects(orders.name()).build();
       var group = new Group("billing", settings, 1, 1, 1, 1, 0, Progress.NONE);
@@ -602,7 +590,7 @@ final class ArchivingTest {
   @Test
   void anUpgradeProtectsWhatWasArchivedBefore() throws Exception {
     level = FeatureLevel.FIRST;
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 100);
       awaitEvicted(cluster, orders);
@@ -611,7 +599,7 @@ final class ArchivingTest {
       publish(node, orders, 101, 110);
 
       cluster.propose(0, new RaiseLevel(FeatureLevel.ISOLATION));
-      startArchivers(cluster, false);
+      startArchivers(cluster);
       awaitEvicted(cluster, orders);
       awaitRemoved(cluster);
       await()
@@ -634,7 +622,7 @@ final class ArchivingTest {
       cluster.node("n1").shard(0).readBarrier().join();
       publish(cluster.node("n1"), orders, 1, 210);
 
-      startArchivers(cluster, false);
+      startArchivers(cluster);
       publish(cluster.node("n1"), orders, 211, 300);
 
       awaitEvicted(cluster, orders);
@@ -647,7 +635,7 @@ final class ArchivingTest {
 
   private void keepLocalCopies() {
     config =
-        new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ofHours(1), 40, 1 << 20);
+        new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ofHours(1), Duration.ofDays(1), 40, 1 << 20);
   }
 
   private List<LostRange> lost() {
@@ -695,7 +683,7 @@ final class ArchivingTest {
           .until(
               () ->
                   node.shard(0).reader().removalsDue(1).isEmpty()
-                      && node.shard(0).reader().archiveRemovalsDue(0, 1).isEmpty());
+                      && node.shard(0).reader().archiveRemovalsDue(null, Long.MAX_VALUE, 1).isEmpty());
     }
   }
 
@@ -703,7 +691,7 @@ final class ArchivingTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void refillsACatalogThatHasLostTransactions(boolean isIdle) throws Exception {
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 3);
       node.shard(0).reserve(orders, 5).join();
@@ -753,7 +741,7 @@ final class ArchivingTest {
 
   @Test
   void leadersThatComeAndGoLoseNothing() throws Exception {
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       for (int round = 0; round < 8; round++) {
         publish(cluster.node("n3"), orders, 1 + 50L * round, 50 + 50L * round);
         changeLeader(cluster);
@@ -768,21 +756,18 @@ final class ArchivingTest {
   }
 
   @Test
-  void aClusterThatLostEveryDiskStartsFromTheArchive() throws Exception {
-    Subject late = new Subject(orders + ".late");
-    Subject later = new Subject(orders + ".later");
-    try (ThreeReplicas cluster = start("lost", false)) {
+  void anEmptyClusterAssignsNoIdsWhileTheCatalogHasAnEarlierCluster() throws Exception {
+    try (ThreeReplicas cluster = start("lost")) {
       publish(cluster.node("n1"), orders, 1, 100);
       awaitAllArchived(cluster);
-      stopArchivers();
-      assertThat(cluster.node("n1").publish(late, "lost").id(0)).isEqualTo(1);
+      
     } finally {
       stopArchivers();
     }
 
     // Without an explicit request to recover, the cluster gives no ids, because it might give one
     // twice.
-    try (ThreeReplicas cluster = start("empty", false)) {
+    try (ThreeReplicas cluster = start("empty")) {
       assertThat(reasonOfPublish(cluster.node("n1"))).isEqualTo(Reason.ARCHIVE_NOT_OPEN);
       await()
           .atMost(ThreeReplicas.PATIENCE)
@@ -793,43 +778,36 @@ final class ArchivingTest {
       stopArchivers();
     }
 
-    try (ThreeReplicas cluster = start("recovered", true)) {
-      awaitOpen(cluster);
-      for (ThreeReplicas.Node node : cluster.running()) {
-        assertThat(node.body(orders, 1)).isEqualTo("m1");
-        assertThat(node.body(orders, 100)).isEqualTo("m100");
-      }
-      long next = cluster.node("n2").publish(orders, "again").id(0);
-      assertThat(next).isEqualTo(101 + ArchiveState.SKIPPED_IDS);
-      assertThat(cluster.node("n3").body(orders, next)).isEqualTo("again");
-      assertThat(cluster.node("n1").publish(late, "kept").id(0))
-          .isEqualTo(1 + ArchiveState.SKIPPED_IDS);
-      awaitAllArchived(cluster);
-      assertThat(archivedSubject(orders).messages()).isEqualTo(101);
-      stopArchivers();
-      assertThat(cluster.node("n1").publish(later, "lost").id(0))
-          .isEqualTo(1 + ArchiveState.SKIPPED_IDS);
-    } finally {
-      stopArchivers();
     }
 
-    try (ThreeReplicas cluster = start("recovered-again", true)) {
-      awaitOpen(cluster);
-      ThreeReplicas.Node node = cluster.node("n1");
-      assertThat(node.body(late, 1 + ArchiveState.SKIPPED_IDS)).isEqualTo("kept");
-      assertThat(node.publish(late, "next").id(0)).isEqualTo(2 + 2 * ArchiveState.SKIPPED_IDS);
-      assertThat(node.publish(later, "next").id(0)).isEqualTo(1 + 2 * ArchiveState.SKIPPED_IDS);
+  @Test
+  void purgedMessagesStayInTheArchiveWhileABackupExpectsThem() throws Exception {
+    lastBackupMillis = System.currentTimeMillis();
+    try (ThreeReplicas cluster = start("first")) {
+      publish(cluster.node("n1"), orders, 1, 3);
+      awaitEvicted(cluster, orders);
+      shortfall = "keeps the invoices on the nodes, and so in the backups";
+      publish(cluster.node("n1"), invoices, 1, 3);
+      awaitAllArchived(cluster);
+
+      cluster.propose(0, new PurgeSubject(orders, 3));
+      cluster.propose(0, new PurgeSubject(invoices, 3));
+
+      await().atMost(ThreeReplicas.PATIENCE).until(() -> archive.message(invoices, 3).join() == null);
+      assertThat(ids(archive.read(orders, 1, 3, 1 << 14).join())).hasSize(3);
+      lastBackupMillis = 0;
+      awaitRemoved(cluster);
+      assertThat(archive.message(orders, 3).join()).isNull();
     } finally {
       stopArchivers();
     }
   }
 
-  @Test
-  void aBacklogThatIsFullRefusesAndLosesNothing() throws Exception {
+  @Test void aBacklogThatIsFullRefusesAndLosesNothing() throws Exception {
     try (ThreeReplicas cluster =
         new ThreeReplicas(
             directory.resolve("full"), 1, QUICK, new SharedArchive(archive, 20_000))) {
-      startArchivers(cluster, false);
+      startArchivers(cluster);
       awaitOpen(cluster);
       stopArchivers();
       long published = 0;
@@ -840,7 +818,7 @@ final class ArchivingTest {
       assertThat(reasonOfPublish(cluster.node("n1"))).isEqualTo(Reason.ARCHIVE_BACKLOG_FULL);
       assertThat(cluster.node("n1").body(orders, published)).isEqualTo("x");
 
-      startArchivers(cluster, false);
+      startArchivers(cluster);
       awaitAllArchived(cluster);
 
       assertThat(reasonOfPublish(cluster.node("n1"))).isNull();
@@ -849,22 +827,22 @@ final class ArchivingTest {
     }
   }
 
-  private ThreeReplicas start(String home, boolean recover) throws Exception {
+  private ThreeReplicas start(String home) throws Exception {
     ThreeReplicas cluster =
         new ThreeReplicas(
             directory.resolve(home),
             1,
             QUICK,
             new SharedArchive(new CrashingArchive(), Long.MAX_VALUE));
-    boolean opens = !recover && catalog.shard(0).isEmpty();
-    startArchivers(cluster, recover);
+    boolean opens =  catalog.shard(0).isEmpty();
+    startArchivers(cluster);
     if (opens) {
       awaitOpen(cluster);
     }
     return cluster;
   }
 
-  private void startArchivers(ThreeReplicas cluster, boolean recover) {
+  private void startArchivers(ThreeReplicas cluster) {
     for (ThreeReplicas.Node node : cluster.running()) {
       Archiver archiver =
           new Archiver(
@@ -873,8 +851,7 @@ final class ArchivingTest {
                   new CrashingArchive(),
                   new CrashingCatalog(),
                   new Claimed(),
-                  config,
-                  recover,
+                  config, () -> lastBackupMillis,
                   () -> budgetBytes,
                   System::currentTimeMillis,
                   Waiter.SYSTEM,
@@ -1091,12 +1068,11 @@ final class ArchivingTest {
   private final class CrashingCatalog implements Catalog {
     @Override
     public boolean resynchronize(
-        int shard,
-        ArchiveState state,
+        int shard, HashRange range, ArchiveState state,
         long nowMillis,
         Iterator<Page> pages,
         Predicate<Subject> isForgotten) {
-      return catalog.resynchronize(shard, state, nowMillis, pages, isForgotten);
+      return catalog.resynchronize(shard, range, state, nowMillis, pages, isForgotten);
     }
 
     @Override
@@ -1120,8 +1096,8 @@ final class ArchivingTest {
     }
 
     @Override
-    public void open(int shard, Incarnation incarnation, long skippedIds) {
-      catalog.open(shard, incarnation, skippedIds);
+    public void open(int shard, Incarnation incarnation) {
+      catalog.open(shard, incarnation);
     }
 
     @Override
@@ -1131,15 +1107,7 @@ final class ArchivingTest {
       crash(CrashPoint.AFTER_CATALOG);
     }
 
-    @Override
-    public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
-      return catalog.subjects(shard, afterName, limit);
-    }
-
-    @Override
-    public Map<Subject, List<ReservedRange>> reserved(List<Subject> subjects) {
-      return catalog.reserved(subjects);
-    }
+    
 
     @Override
     public void close() {}

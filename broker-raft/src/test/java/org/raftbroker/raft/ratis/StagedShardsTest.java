@@ -1,5 +1,6 @@
 package org.raftbroker.raft.ratis;
 
+import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -42,10 +43,9 @@ class StagedShardsTest {
         shards.add(0, checkpoint);
         shards.apply(0, before, FINALIZED_MILLIS - 1);
         shards.apply(0, finalizing, FINALIZED_MILLIS - 1);
-        shards.finish(map -> map);
+        Objects.requireNonNull(shards.replicas().get(0)).writeSnapshot();
         assertThat(SnapshotDirectory.latestIndex(data.staged(0).resolve("sm")))
-            .as("one entry, and the one that skips ids")
-            .isEqualTo(2);
+            .isEqualTo(1);
       }
       try (StagedShards shards = new StagedShards(data, stores, Layout.of(1))) {
         shards.add(0, checkpoint);

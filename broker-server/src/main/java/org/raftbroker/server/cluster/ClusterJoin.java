@@ -64,6 +64,12 @@ public final class ClusterJoin {
     /** Restores the first replicas, which may take hours; returns false if that is done already. */
     boolean restore(String point) throws IOException;
 
+    /** Returns whether the configured databases have an earlier cluster's data. */
+    boolean hasUsedDatabases();
+
+    /** Returns the map after this disk's forced recovery, if the map is from before it. */
+    ClusterMap afterRecovery(ClusterMap map);
+
     void bootstrap(SortedMap<String, String> firstDisks, String restorePoint) throws IOException;
 
     /** Joins an existing cluster with an empty disk. */
@@ -180,13 +186,22 @@ public final class ClusterJoin {
     SortedMap<String, @Nullable BootstrapResponse> answers = discovery.ask(firstMembers);
     List<BootstrapResponse> given = answers.values().stream().flatMap(Stream::ofNullable).toList();
     // A node that joins needs no backup, which may be long gone.
-    if (found.withData().isEmpty()
-        && given.stream().noneMatch(BootstrapResponse::getBootstrapped)) {
+    boolean isNew =
+        found.withData().isEmpty() && given.stream().noneMatch(BootstrapResponse::getBootstrapped);
+    if (isNew) {
       disk.chooseRestorePoint(given.stream().map(BootstrapResponse::getRestorePoint).toList());
     }
-    return own.equals(ownAnswer.get())
-        ? Bootstrap.decide(own, answers, found)
-        : new Wait("the first members are agreeing on the backup to restore");
+    if (!own.equals(ownAnswer.get())) {
+      return new Wait("the initial members are agreeing on a recovery plan");
+    }
+    Decision decision = Bootstrap.decide(own, answers, found);
+    return isNew
+            && decision instanceof Begin begin
+            && begin.restorePoint().isEmpty()
+            && disk.hasUsedDatabases()
+        ? new Wait(
+            "all disks are empty, but the catalog has an earlier cluster; to recover it, restart the nodes with --recover-from-archive or restore.from; to start empty, name another postgres.schema and cassandra.keyspace")
+        : decision;
   }
 
   /**
@@ -217,7 +232,10 @@ public final class ClusterJoin {
       return;
     }
     try {
-      disk.belongsTo(editor.change(this::withSelf).get(CHANGE_SECONDS, TimeUnit.SECONDS));
+      disk.belongsTo(
+          editor
+              .change(map -> withSelf(disk.afterRecovery(map)))
+              .get(CHANGE_SECONDS, TimeUnit.SECONDS));
       registered = true;
       waitsFor = null;
     } catch (ExecutionException | TimeoutException e) {

@@ -1,6 +1,10 @@
 package org.raftbroker.server.cluster;
 
+import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
@@ -8,8 +12,12 @@ import org.raftbroker.proto.cluster.BootstrapRequest;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
 import org.raftbroker.proto.cluster.ClusterGrpc;
+import org.raftbroker.proto.cluster.DiskReport;
+import org.raftbroker.proto.cluster.InspectDiskRequest;
 import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.proto.cluster.ReadClockRequest;
+import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.proto.cluster.ScheduleRecoveryResponse;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.server.membership.Member;
 
@@ -22,13 +30,24 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   private final CurrentMap current;
   private final Supplier<ClockReading> clock;
   private final Consumer<Member> contacts;
+  private final RecoveryCalls recovery;
+
+  /** Serves {@code --force-new-cluster} on a thread that may read the disk. */
+  public record RecoveryCalls(
+      Callable<DiskReport> inspect, PlanReceiver schedule, Executor executor) {}
+
+  public interface PlanReceiver {
+    void accept(RecoveryPlan plan) throws IOException;
+  }
 
   /** Creates the service; {@code self} is what this node knows of itself and its disk. */
   public ClusterService(
       Supplier<BootstrapResponse> self,
       CurrentMap current,
       Consumer<Member> contacts,
-      Supplier<ClockReading> clock) {
+      Supplier<ClockReading> clock,
+      RecoveryCalls recovery) {
+    this.recovery = recovery;
     this.clock = clock;
     this.contacts = contacts;
     this.self = self;
@@ -61,6 +80,34 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   public void readClock(ReadClockRequest request, StreamObserver<ClockReading> response) {
     response.onNext(clock.get());
     response.onCompleted();
+  }
+
+  @Override
+  public void inspectDisk(InspectDiskRequest request, StreamObserver<DiskReport> response) {
+    onDisk(recovery.inspect, response);
+  }
+
+  @Override
+  public void scheduleRecovery(
+      RecoveryPlan plan, StreamObserver<ScheduleRecoveryResponse> response) {
+    onDisk(
+        () -> {
+          recovery.schedule.accept(plan);
+          return ScheduleRecoveryResponse.getDefaultInstance();
+        },
+        response);
+  }
+
+  private <T> void onDisk(Callable<T> call, StreamObserver<T> response) {
+    recovery.executor.execute(
+        () -> {
+          try {
+            response.onNext(call.call());
+            response.onCompleted();
+          } catch (Exception e) {
+            response.onError(Status.ABORTED.withDescription(e.toString()).asException());
+          }
+        });
   }
 
   private static MapVersion answer(CurrentMap.Versioned known, long afterVersion) {

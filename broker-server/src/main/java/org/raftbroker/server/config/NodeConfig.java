@@ -115,9 +115,9 @@ public record NodeConfig(
             ConsoleConfig.read(yaml.section("http").section("console")),
             TracingConfig.read(yaml.section("tracing")),
             ShutdownConfig.read(yaml.section("shutdown")));
-    if (config.archive.enabled() && !config.restore.from().isEmpty()) {
+    if (!config.archive.enabled() && config.restore.fromDatabases()) {
       yaml.section("restore")
-          .problem("from", "cannot be used with archive.enabled; see --recover-from-archive");
+          .problem("fromDatabases", "needs archive.enabled, as does --recover-from-archive");
     }
     checkHeap(yaml.section("raft"), "logMemoryBytes", config.raft.logMemoryBytes());
     checkHeap(yaml.section("store"), "writeBufferBytes", config.store.writeBufferBytes());

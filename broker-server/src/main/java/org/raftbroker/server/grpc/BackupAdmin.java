@@ -33,14 +33,15 @@ public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource c
   private CompletableFuture<Checkpoint> create(CreateCheckpointRequest request) {
     return source
         .checkpoint(request.getShard(), request.getShards())
-        .thenApply(BackupAdmin::toProto);
+        .thenApply(taken -> toProto(taken, editor.current().map().originId()));
   }
 
-  private static Checkpoint toProto(BackupSource.Checkpoint taken) {
+  private static Checkpoint toProto(BackupSource.Checkpoint taken, String originId) {
     Checkpoint.Builder proto =
         Checkpoint.newBuilder()
             .setId(taken.id())
             .setClusterId(taken.clusterId())
+            .setOriginId(originId)
             .setIndex(taken.index())
             .setFirstShards(taken.firstShards())
             .setTimeMillis(taken.timeMillis());

@@ -145,7 +145,8 @@ final class ReplicaFormat {
         proto.getUncheckedFromId(),
         proto.getUncheckedToId(),
         proto.getExpiresByMillis(),
-        proto.getBacklogBytes());
+        proto.getBacklogBytes(),
+        SubjectState.Hold.NONE);
   }
 
   private static KnownSubject subject(PeerSubject proto) {

@@ -3,29 +3,81 @@ package org.raftbroker.server.restore;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.OffsetDateTime;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.ConfigSection;
 
 /**
- * The backup with which a new cluster begins. YAML section {@code restore}. It has no effect on a
- * cluster that exists.
+ * The sources of a disaster recovery. YAML section {@code restore}. It has no effect on a cluster
+ * that exists.
  *
  * @param from a directory or {@code s3://BUCKET/PREFIX}; empty (the default) for an empty cluster
  * @param until the moment to restore; null (the default) for the latest that the backups have
+ * @param fromDatabases whether Cassandra and PostgreSQL are a source; default false
+ * @param skipIds the number of IDs that every subject skips; by default, it depends on the source
+ *     and on the subject's rate
+ * @param drill whether the original cluster keeps running; the restored cluster then writes neither
+ *     to the databases nor to the backup target
  */
-public record RestoreConfig(String from, @Nullable Instant until) {
+public record RestoreConfig(
+    String from,
+    @Nullable Instant until,
+    boolean fromDatabases,
+    OptionalLong skipIds,
+    boolean drill) {
+  private static final String AUTOMATIC = "auto";
+
   public static RestoreConfig read(ConfigSection yaml) {
     String from = yaml.text("from", "");
     String until = yaml.text("until", "");
     if (from.isEmpty() && !until.isEmpty()) {
       yaml.problem("from", "missing; restore.until needs the place of the backups");
     }
+    boolean fromDatabases = yaml.flag("fromDatabases", false);
+    if (fromDatabases && !until.isEmpty()) {
+      yaml.problem(
+          "until",
+          "cannot be used with restore.fromDatabases, because the databases have only their latest state");
+    }
+    boolean drill = yaml.flag("drill", false);
+    if (drill && from.isEmpty() && !fromDatabases) {
+      yaml.problem("drill", "needs restore.from or restore.fromDatabases");
+    }
+    return new RestoreConfig(from, time(yaml, until), fromDatabases, skipIds(yaml), drill);
+  }
+
+  private static @Nullable Instant time(ConfigSection yaml, String until) {
     try {
-      return new RestoreConfig(
-          from, until.isEmpty() ? null : OffsetDateTime.parse(until).toInstant());
+      return until.isEmpty() ? null : OffsetDateTime.parse(until).toInstant();
     } catch (DateTimeException e) {
       yaml.problem("until", "must be a time with its zone, such as 2026-01-31T12:00:00Z");
-      return new RestoreConfig(from, null);
+      return null;
     }
+  }
+
+  private static OptionalLong skipIds(ConfigSection yaml) {
+    String text = yaml.text("skipIds", AUTOMATIC);
+    if (text.matches("[0-9]{1,15}")) {
+      return OptionalLong.of(Long.parseLong(text));
+    }
+    if (!text.equals(AUTOMATIC)) {
+      yaml.problem("skipIds", "must be auto, or a whole number of at most 15 digits");
+    }
+    return OptionalLong.empty();
+  }
+
+  public boolean hasSource() {
+    return !from.isEmpty() || fromDatabases;
+  }
+
+  /** Returns the settings on which the members must agree. The target's path may differ. */
+  String summary() {
+    return "from: %s, until: %s, fromDatabases: %s, skipIds: %s, drill: %s"
+        .formatted(
+            from.isEmpty() ? "not set" : "set",
+            until == null ? "latest" : until,
+            fromDatabases,
+            skipIds.isEmpty() ? AUTOMATIC : skipIds.getAsLong(),
+            drill);
   }
 }

@@ -1,5 +1,6 @@
 package org.raftbroker.server.cluster;
 
+import org.raftbroker.proto.cluster.DiskReport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.stub.StreamObserver;
@@ -23,7 +24,7 @@ class ClusterServiceTest {
           BootstrapResponse::getDefaultInstance,
           current,
           contact -> {},
-          ClockReading::getDefaultInstance);
+          ClockReading::getDefaultInstance, new ClusterService.RecoveryCalls(DiskReport::getDefaultInstance, plan -> {}, Runnable::run));
 
   @Test
   void whoKnowsAnOlderMapIsGivenTheNewOne() throws Exception {

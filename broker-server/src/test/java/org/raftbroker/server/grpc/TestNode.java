@@ -1,5 +1,6 @@
 package org.raftbroker.server.grpc;
 
+import org.raftbroker.proto.cluster.DiskReport;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
@@ -197,7 +198,7 @@ public final class TestNode implements AutoCloseable {
                 BootstrapResponse::getDefaultInstance,
                 map,
                 contact -> {},
-                ClockReading::getDefaultInstance),
+                ClockReading::getDefaultInstance, new ClusterService.RecoveryCalls(DiskReport::getDefaultInstance, plan -> {}, Runnable::run)),
             CREDENTIALS,
             new Access(false, policy, new Tokens(List.of(), clock), clock),
             requests);

@@ -38,6 +38,7 @@ import org.raftbroker.proto.backup.StoredFile;
  * unfinished/TIME         that of a backup which is being written; protects its files
  * files/TAG.N             part N of a file of a checkpoint; backups share them
  * logs/TIME/NUMBER-UNTIL  a segment of a backup's log
+ * recoveries/TIME-TOTAL   a recovery from these backups, and its total of skipped IDs
  * </pre>
  */
 public final class Repository implements AutoCloseable {
@@ -49,6 +50,7 @@ public final class Repository implements AutoCloseable {
   private static final String BACKUPS = "backups/";
   private static final String UNFINISHED = "unfinished/";
   private static final String FILES = "files/";
+  private static final String RECOVERIES = "recoveries/";
 
   /** Sorts like the time, and has no colon, which some file systems refuse. */
   private static final DateTimeFormatter TIME =
@@ -176,6 +178,22 @@ public final class Repository implements AutoCloseable {
             .collect(Collectors.joining(" or "));
     throw new BackupException(
         "no backup in %s has %s; the nearest is %s".formatted(location, moment, nearest));
+  }
+
+  /** Records a recovery, so that another one from the same backup does not reuse its IDs. */
+  public void recordRecovery(Instant time, long skippedIds) throws IOException {
+    put(RECOVERIES + TIME.format(time) + "-" + skippedIds, ByteString.EMPTY);
+  }
+
+  /** Returns the highest total of skipped IDs among the recoveries since a time; 0 if none. */
+  public long skippedIdsSince(Instant time) throws IOException {
+    return store.list(RECOVERIES).stream()
+        .filter(
+            name ->
+                name.matches(TIME_SHAPE + "-[0-9]{1,18}") && name.compareTo(TIME.format(time)) > 0)
+        .mapToLong(name -> Long.parseLong(name.substring(name.indexOf('-') + 1)))
+        .max()
+        .orElse(0);
   }
 
   /** Begins a backup, and returns the names of the parts that need not be put again. */

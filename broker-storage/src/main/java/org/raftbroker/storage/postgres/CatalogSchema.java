@@ -24,7 +24,11 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
 
   /** All migrations in order; {@code baseline.sql.txt} names the last one. */
   private static final List<String> SCRIPTS =
-      List.of("V1_1__catalog.sql", "V1_2__subject_settings.sql", "V3_1__archive_id.sql");
+      List.of(
+          "V1_1__catalog.sql",
+          "V1_2__subject_settings.sql",
+          "V3_1__archive_id.sql",
+          "V3_2__recovery.sql");
 
   private static final String INSUFFICIENT_PRIVILEGE = "42501"; // a SQLSTATE
 
@@ -124,9 +128,9 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     String sql =
         """
         SELECT privilege || ' on ' || name
-        FROM unnest(ARRAY['cluster', 'shards', 'subjects', 'reserved_ids']) AS name,
+        FROM unnest(ARRAY['cluster', 'shards', 'subjects', 'reserved_ids', 'snapshots', 'snapshot_pages', 'recoveries']) AS name,
           unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege
-        WHERE NOT has_table_privilege(name, privilege)""";
+        WHERE NOT has_table_privilege(to_regclass(name), privilege)""";
     List<String> missing = Sql.query(connection, sql, row -> row.getString(1));
     if (!missing.isEmpty()) {
       throw new ArchiveException(

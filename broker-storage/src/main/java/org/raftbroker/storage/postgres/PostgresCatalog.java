@@ -16,6 +16,7 @@ import java.util.function.ToIntFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveException;
@@ -83,19 +84,18 @@ public final class PostgresCatalog implements Catalog {
         updated_at = EXCLUDED.updated_at
       WHERE known.last_id <= EXCLUDED.last_id""";
 
-  /** A shard that a split has made continues the incarnation of the first shard it comes from. */
+  /** A shard that a split has made needs no opening. */
   private static final String BEGIN_CHILD =
       """
       INSERT INTO shards (shard, incarnation, log_id, archived_index, backlog_messages)
-      SELECT ?, incarnation, log_id, -1, 0 FROM shards WHERE shard = ?
-      ON CONFLICT (shard) DO NOTHING""";
+      VALUES (?, ?, ?, -1, 0) ON CONFLICT (shard) DO NOTHING""";
 
-  /** A recovery begins with the first shards again. This also stops the archivers of the others. */
+  /** A recovery may undo splits. This stops the archivers of the shards that they made. */
   private static final String END_CHILDREN =
       """
       UPDATE shards SET incarnation = ?, log_id = ?, archived_index = -1, archived_at = NULL,
         backlog_messages = 0
-      WHERE shard % ? = ?""";
+      WHERE shard % ? = ? AND incarnation < ?""";
 
   /** A run may occur twice in one step, the second time longer. */
   private static final String UPSERT_RESERVED =
@@ -106,18 +106,6 @@ public final class PostgresCatalog implements Catalog {
       GROUP BY subject, from_id
       ON CONFLICT (subject, from_id) DO UPDATE SET
         to_id = GREATEST(known.to_id, EXCLUDED.to_id)""";
-
-  private static final String KEEP_SKIPPED =
-      """
-      INSERT INTO reserved_ids AS known (subject, from_id, to_id)
-      SELECT name, archived_id + 1, last_id + ? FROM subjects WHERE shard = ?
-      ON CONFLICT (subject, from_id) DO UPDATE SET
-        to_id = GREATEST(known.to_id, EXCLUDED.to_id)""";
-
-  private static final String SKIP =
-      """
-      UPDATE subjects SET last_id = last_id + ?, archived_id = last_id + ?, updated_at = now()
-      WHERE shard = ?""";
 
   private final PostgresConfig config;
   private final CatalogDatabase database;
@@ -181,6 +169,11 @@ public final class PostgresCatalog implements Catalog {
     }
   }
 
+  /** Returns the tables for disaster recovery, which use this catalog's connections. */
+  public RecoveryTables recoveryTables() {
+    return new RecoveryTables(database);
+  }
+
   /** Checks ownership and privileges. Blocks. */
   public List<StorageCheck> check(String archiveId) {
     return List.of(
@@ -214,27 +207,31 @@ public final class PostgresCatalog implements Catalog {
   }
 
   @Override
-  public void open(int shard, Incarnation incarnation, long skippedIds) {
+  public void open(int shard, Incarnation incarnation) {
     database.call(
         connection -> {
-          if (!begin(connection, shard, incarnation)) {
+          if (!begin(connection, new HashRange(shard, firstShards), incarnation)) {
             refuseIfTakenOver(shard, incarnation, newest(connection, shard));
-          } else if (skippedIds > 0) {
-            Sql.update(connection, KEEP_SKIPPED, skippedIds, shard);
-            Sql.update(connection, SKIP, skippedIds, skippedIds, shard);
           }
           return true;
         });
   }
 
   /** Returns false if this incarnation or a later one has begun already. */
-  private boolean begin(Connection connection, int shard, Incarnation incarnation)
+  private static boolean begin(Connection connection, HashRange range, Incarnation incarnation)
       throws SQLException {
     boolean isNew =
-        Sql.update(connection, BEGIN, shard, incarnation.number(), incarnation.logId()) == 1;
+        Sql.update(connection, BEGIN, range.number(), incarnation.number(), incarnation.logId())
+            == 1;
     if (isNew) {
       Sql.update(
-          connection, END_CHILDREN, incarnation.number(), incarnation.logId(), firstShards, shard);
+          connection,
+          END_CHILDREN,
+          incarnation.number(),
+          incarnation.logId(),
+          range.modulus(),
+          range.number(),
+          incarnation.number());
     }
     return isNew;
   }
@@ -272,6 +269,7 @@ public final class PostgresCatalog implements Catalog {
   @Override
   public boolean resynchronize(
       int shard,
+      HashRange range,
       ArchiveState state,
       long nowMillis,
       Iterator<Page> pages,
@@ -290,25 +288,31 @@ public final class PostgresCatalog implements Catalog {
     return database.call(
         connection -> {
           // The catalog may be empty, or from before the last recovery.
-          if (newest(connection, shard % firstShards).number() < state.incarnation().number()) {
-            var unused = begin(connection, shard % firstShards, state.incarnation());
+          boolean isNew =
+              begin(
+                  connection,
+                  new HashRange(shard, Math.max(firstShards, range.modulus())),
+                  state.incarnation());
+          boolean isTakeover = isNew && state.incarnation().isOfRecovery();
+          if (isTakeover) {
+            deleteUnwritten(connection, all, range::contains);
           }
-          boolean wasBehind = advance(connection, all);
+          boolean wasBehind = advance(connection, all) || isTakeover;
           while (wasBehind && pages.hasNext()) {
             Page page = pages.next();
             upsertSubjects(connection, all, page.subjects());
             upsertReserved(connection, page.reserved());
           }
           if (wasBehind) {
-            deleteForgotten(connection, all, isForgotten);
+            deleteUnwritten(connection, all, isForgotten);
           }
           return wasBehind;
         });
   }
 
   /** Examines the rows that a resynchronization has not written. */
-  private void deleteForgotten(
-      Connection connection, ArchiveStep all, Predicate<Subject> isForgotten) throws SQLException {
+  private void deleteUnwritten(
+      Connection connection, ArchiveStep all, Predicate<Subject> isObsolete) throws SQLException {
     String sql =
         "SELECT name FROM subjects WHERE shard = ? AND name > ? AND updated_at <> ? ORDER BY name LIMIT ?";
     String after = "";
@@ -325,7 +329,7 @@ public final class PostgresCatalog implements Catalog {
       if (page.isEmpty()) {
         return;
       }
-      delete(connection, page.stream().filter(isForgotten).toList());
+      delete(connection, page.stream().filter(isObsolete).toList());
       after = page.get(page.size() - 1).name();
     }
   }
@@ -343,7 +347,12 @@ public final class PostgresCatalog implements Catalog {
   /** Records how far the step goes; returns false if that is not beyond what is recorded. */
   private boolean advance(Connection connection, ArchiveStep step) throws SQLException {
     if (step.shard() >= firstShards) {
-      Sql.update(connection, BEGIN_CHILD, step.shard(), step.shard() % firstShards);
+      Sql.update(
+          connection,
+          BEGIN_CHILD,
+          step.shard(),
+          step.incarnation().number(),
+          step.incarnation().logId());
     }
     int advanced =
         Sql.update(
@@ -463,7 +472,12 @@ public final class PostgresCatalog implements Catalog {
     return Instant.ofEpochMilli(millis).atOffset(ZoneOffset.UTC);
   }
 
-  @Override
+  /**
+   * Returns the subjects of one of the initial shards by name, including those that splits have
+   * moved to other shards.
+   *
+   * @param afterName the last name of the previous page; empty for the first page
+   */
   public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
     String sql =
         "SELECT name, last_id, archived_id, archived_message_id, archived_checksum,"
@@ -491,7 +505,7 @@ public final class PostgresCatalog implements Catalog {
             row.getInt(10), row.getInt(11), row.getLong(12), row.getInt(13), row.getLong(14)));
   }
 
-  @Override
+  /** Returns the reserved runs of some subjects in ID order; subjects without any are absent. */
   public Map<Subject, List<ReservedRange>> reserved(List<Subject> subjects) {
     String sql =
         "SELECT subject, from_id, to_id FROM reserved_ids"

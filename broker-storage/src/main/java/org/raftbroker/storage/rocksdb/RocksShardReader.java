@@ -139,24 +139,29 @@ class RocksShardReader implements ShardReader {
 
   @Override
   public List<KnownSubject> removalsDue(int limit) {
-    return listed(Rows.REMOVAL, 0, limit);
+    return named(Rows.REMOVAL, 0, limit, (subject, row) -> known(subject));
   }
 
   @Override
-  public List<KnownSubject> archiveRemovalsDue(long afterNumber, int limit) {
-    return listed(
-        archive().isTiered(level()) ? Rows.ARCHIVE_REMOVAL : Rows.REMOVAL, afterNumber + 1, limit);
+  public List<KnownSubject> archiveRemovalsDue(@Nullable SubjectState after, long heldBeforeMillis, int limit) {
+    long fromNumber = after == null ? 0 : after.number() + 1;
+    if (!archive().isTiered(level())) {
+      return named(Rows.REMOVAL, fromNumber, limit, (subject, row) -> known(subject));
+    }
+    return store.db.list(store.db.rows,
+        Rows.numbers(Rows.ARCHIVE_REMOVAL, after == null ? 0 : after.hold().sinceMillis(), fromNumber),
+        Rows.numbers(Rows.ARCHIVE_REMOVAL, heldBeforeMillis), limit,
+        row -> {
+          Subject subject = store.nameIfKnown(Rows.number(row.key(), 1));
+          KnownSubject known = subject == null || !range().contains(subject) ? null : known(subject);
+          // An entry may have started a new hold since the row was read.
+          return known != null && known.state().hold().sinceMillis() < heldBeforeMillis ? known : null;
+        });
   }
 
-  private List<KnownSubject> listed(byte tag, long fromNumber, int limit) {
-    return named(
-        tag,
-        fromNumber,
-        limit,
-        (subject, row) -> {
-          SubjectState state = subject(subject);
-          return state == null ? null : new KnownSubject(subject, state, settings(subject));
-        });
+  private @Nullable KnownSubject known(Subject subject) {
+    SubjectState state = subject(subject);
+    return state == null ? null : new KnownSubject(subject, state, settings(subject));
   }
 
   /** Lists rows that a subject's number identifies. The subject may be forgotten meanwhile. */
@@ -168,7 +173,8 @@ class RocksShardReader implements ShardReader {
         Rows.after(tag),
         limit,
         row -> {
-          Subject subject = store.nameIfKnown(Rows.number(row.key(), 0));
+          Subject subject =
+              store.nameIfKnown(Rows.number(row.key(), 0));
           return subject == null || !range().contains(subject) ? null : as.apply(subject, row);
         });
   }

@@ -251,7 +251,7 @@ public final class RocksShardStore implements AutoCloseable {
         batch.put(Rows.numbers(Rows.SPLIT), Rows.splitValue(nextSplit));
       }
       dropArchived(batch, changes);
-      tier.write(batch, changes);
+      tier.write(batch, changes, view);
       putRetention(batch, changes);
       for (ShardView.ExpiringMessage message : changes.expiredMessages()) {
         if (message.isEvictedRange()) {

@@ -49,7 +49,7 @@ import org.raftbroker.storage.VersionedMap;
  * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
  * B logIndex number fromId             toId, messages, bytes of a run that is not archived yet; name of a forgotten subject
  * A number fromId                      toId, expiry window, skipped: messages that only the archive has
- * a number                             (empty) the subject has unreadable messages in the archive
+ * a heldSince number                   (empty) the subject has unreadable messages in the archive
  * K number beginning                   idempotency keys that share a row: {@link KeyRow}; number 0: of all subjects
  * L time number beginning              (empty) when some of these keys must be forgotten
  * O origin slot                        sequence, log time, outcome; a slot is the sequence modulo the window
@@ -107,6 +107,8 @@ final class Rows {
   static final byte RETENTION = 'p';
   static final byte GARBAGE = 'Z';
   static final byte SPLIT = 'h';
+
+  private static final int GAP_BYTES = 16;
 
   private Rows() {}
 
@@ -219,8 +221,10 @@ final class Rows {
 
   static byte[] subjectValue(SubjectState state) {
     SubjectState.Tier tier = state.tier();
+    List<SubjectState.Gap> gaps = state.kept().gaps();
+    int gapBytes = gaps.isEmpty() ? 0 : GAP_BYTES * gaps.size() + 1;
     ByteBuffer out =
-        ByteBuffer.allocate(tier == null ? 132 : 180)
+        ByteBuffer.allocate((tier == null ? 132 : 196) + gapBytes)
             .putLong(state.number())
             .putLong(state.createdAtMillis())
             .putLong(state.head().id())
@@ -244,24 +248,42 @@ final class Rows {
           .putLong(tier.uncheckedFromId())
           .putLong(tier.uncheckedToId())
           .putLong(tier.expiresByMillis())
-          .putLong(tier.backlogBytes());
+          .putLong(tier.backlogBytes())
+          .putLong(tier.hold().toId())
+          .putLong(tier.hold().sinceMillis());
+    }
+    if (!gaps.isEmpty()) {
+      gaps.forEach(gap -> out.putLong(gap.fromId()).putLong(gap.toId()));
+      out.put((byte) (tier == null ? 0 : 1));
     }
     return out.array();
   }
 
+  /** A row with gaps has an odd length: its last byte says whether a tier precedes the gaps. */
   static SubjectState subjectState(byte[] value) {
     ByteBuffer in = ByteBuffer.wrap(value);
-    return new SubjectState(
-        in.getLong(),
-        in.getLong(),
-        new Head(in.getLong(), in.getLong(), in.getInt(), in.getLong(), in.getLong()),
-        new Stored(in.getLong(), in.getLong()),
-        new Archived(in.getLong(), in.getLong(), in.getLong(), in.getLong()),
-        new Kept(in.getLong(), in.getLong(), in.getLong(), in.getLong()),
-        in.hasRemaining()
-            ? new SubjectState.Tier(
-                in.getLong(), in.getLong(), in.getLong(), in.getLong(), in.getLong(), in.getLong())
-            : null);
+    SubjectState state =
+        new SubjectState(
+            in.getLong(),
+            in.getLong(),
+            new Head(in.getLong(), in.getLong(), in.getInt(), in.getLong(), in.getLong()),
+            new Stored(in.getLong(), in.getLong()),
+            new Archived(in.getLong(), in.getLong(), in.getLong(), in.getLong()),
+            new Kept(in.getLong(), in.getLong(), in.getLong(), in.getLong()),
+            in.hasRemaining() && (value.length % 2 == 0 || value[value.length - 1] == 1)
+                ? new SubjectState.Tier(
+                    in.getLong(),
+                    in.getLong(),
+                    in.getLong(),
+                    in.getLong(),
+                    in.getLong(),
+                    in.getLong(),
+                    new SubjectState.Hold(in.getLong(), in.getLong()))
+                : null);
+    while (in.remaining() > GAP_BYTES) {
+      state = state.withGap(new SubjectState.Gap(in.getLong(), in.getLong()));
+    }
+    return state;
   }
 
   static byte[] settingsValue(SubjectSettings settings) {

@@ -7,6 +7,7 @@ import java.util.Objects;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.rocksdb.Database.Row;
 import org.rocksdb.RocksDBException;
@@ -35,7 +36,7 @@ record TierRows(Database db) {
         Rows.number(row.key(), 1), in.getLong(), in.getLong(), in.getLong(), in.get() != 0);
   }
 
-  void write(WriteBatch batch, Changes changes) throws RocksDBException {
+  void write(WriteBatch batch, Changes changes, ShardView before) throws RocksDBException {
     for (Changes.RemovedRange run : changes.tier().removed()) {
       remove(batch, run, Objects.requireNonNull(changes.subjects().get(run.subject())));
     }
@@ -45,14 +46,20 @@ record TierRows(Database db) {
       }
     }
     for (Map.Entry<Subject, Boolean> entry : changes.tier().removals().entrySet()) {
-      byte[] key =
-          Rows.numbers(Rows.ARCHIVE_REMOVAL, RocksShardStore.numberIn(changes, entry.getKey()));
+      SubjectState earlier = before.subject(entry.getKey());
+      if (earlier != null) {
+        batch.delete(removalKey(earlier));
+      }
       if (entry.getValue()) {
-        batch.put(key, new byte[0]);
-      } else {
-        batch.delete(key);
+        batch.put(
+            removalKey(Objects.requireNonNull(changes.subjects().get(entry.getKey()))),
+            new byte[0]);
       }
     }
+  }
+
+  private static byte[] removalKey(SubjectState state) {
+    return Rows.numbers(Rows.ARCHIVE_REMOVAL, state.hold().sinceMillis(), state.number());
   }
 
   private static void put(WriteBatch batch, long number, EvictedRange range)

@@ -62,7 +62,7 @@ final class OutageTest {
     try {
       Files.writeString(ca, own.getCertificatePEM());
       try (PostgresCatalog catalog = new PostgresCatalog(verifying, "ours", 3)) {
-        catalog.open(0, LIFE, 0);
+        catalog.open(0, LIFE);
       }
       Files.writeString(ca, SelfSigned.forLoopback().getCertificatePEM());
       try (PostgresCatalog catalog =
@@ -81,7 +81,7 @@ final class OutageTest {
   @Test
   void suspendedServerHoldsNobodyForLongerThanTheTimeouts() {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
-      catalog.open(0, LIFE, 0);
+      catalog.open(0, LIFE);
       Duration limit =
           config.connectTimeout().multipliedBy(2).plus(config.queryTimeout()).plusSeconds(2);
 
@@ -117,7 +117,7 @@ final class OutageTest {
   @Test
   void serverThatWasRestartedIsUsedAgain() {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
-      catalog.open(0, LIFE, 0);
+      catalog.open(0, LIFE);
       catalog.record(step(1));
 
       TestPostgres.restart(
@@ -137,7 +137,7 @@ final class OutageTest {
     Path file = Files.writeString(directory.resolve("password"), "first\n");
     try (PostgresCatalog catalog =
         connect(config.url(), user, new Password(new Secret(""), file))) {
-      catalog.open(0, LIFE, 0);
+      catalog.open(0, LIFE);
 
       TestPostgres.sql("ALTER ROLE " + user + " PASSWORD 'second'");
       Files.writeString(file, "second\n");
@@ -155,7 +155,7 @@ final class OutageTest {
   void replacesReadOnlyConnections() throws Exception {
     String user = createUser();
     try (PostgresCatalog catalog = connect(config.url(), user, Password.of("first"))) {
-      catalog.open(0, LIFE, 0);
+      catalog.open(0, LIFE);
       TestPostgres.sql("ALTER ROLE " + user + " SET default_transaction_read_only = on");
       disconnect(user);
       await()
@@ -176,7 +176,7 @@ final class OutageTest {
   void worksBehindPgBouncerInTransactionMode() throws Exception {
     try (PgBouncer pooler = new PgBouncer();
         PostgresCatalog catalog = connect(pooler.url(), "raftbroker", config.password())) {
-      catalog.open(0, LIFE, 0);
+      catalog.open(0, LIFE);
       for (int index = 1; index <= 10; index++) { // the driver names a statement on its fifth use
         catalog.record(step(index));
       }

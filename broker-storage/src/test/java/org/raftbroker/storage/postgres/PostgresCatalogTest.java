@@ -1,5 +1,8 @@
 package org.raftbroker.storage.postgres;
 
+import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.Catalog;
+import org.raftbroker.message.HashRange;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -72,7 +75,7 @@ final class PostgresCatalogTest {
 
       scripted.claim("ours");
       scripted.raiseLevel(FeatureLevel.supported());
-      scripted.open(0, life(1), 0);
+      scripted.open(0, life(1));
 
       assertThat(scripted.check("ours")).allMatch(StorageCheck::passed);
       TestPostgres.sql("REVOKE DELETE ON scripted.subjects FROM restricted");
@@ -91,7 +94,7 @@ final class PostgresCatalogTest {
   @Test
   void whatAStepRecordsIsReadBack() {
     ArchivedSubject orders = archived(ORDERS, 9, 7, 6, -559038737, 5, 4096);
-    catalog.open(1, life(1), 0);
+    catalog.open(1, life(1));
 
     catalog.record(
         new ArchiveStep(
@@ -113,7 +116,7 @@ final class PostgresCatalogTest {
 
   @Test
   void laterStepHasTheLastWordButNeverShortensARun() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 5)), new ReservedRange(ORDERS, 3, 9));
 
     record(11, List.of(subject("orders", 20, 6)), new ReservedRange(ORDERS, 3, 4));
@@ -124,7 +127,7 @@ final class PostgresCatalogTest {
 
   @Test
   void stepFromBeforeASplitDoesNotReplaceWhatTheNewShardHasRecorded() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 6)));
 
     record(11, List.of(subject("orders", 19, 5)));
@@ -134,7 +137,7 @@ final class PostgresCatalogTest {
 
   @Test
   void runThatCameTwiceInOneStepHasItsLongestForm() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
 
     record(1, List.of(), new ReservedRange(ORDERS, 3, 9), new ReservedRange(ORDERS, 3, 12));
 
@@ -143,7 +146,7 @@ final class PostgresCatalogTest {
 
   @Test
   void stepRecordedTwiceAndStepOfAnOvertakenLeaderChangeNothing() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 8)));
     ArchivedShard recorded = catalog.shard(0).orElseThrow();
 
@@ -157,7 +160,7 @@ final class PostgresCatalogTest {
 
   @Test
   void twoLeadersAtOnceLeaveTheFurtherStepWhole() throws Exception {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     for (int round = 0; round < 20; round++) {
       int index = 10 * round;
       together(
@@ -174,7 +177,7 @@ final class PostgresCatalogTest {
 
   @Test
   void failedStepLeavesNothing() throws SQLException {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     TestPostgres.sql(
         "ALTER TABLE %s.subjects ADD CHECK (name <> 's4999')".formatted(config.schema()));
 
@@ -188,17 +191,17 @@ final class PostgresCatalogTest {
 
   @Test
   void newIncarnationStartsAtNothingAndTheOldOneIsRefused() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 8)));
 
-    catalog.open(0, life(2), 0);
+    catalog.open(0, life(2));
 
     assertThat(catalog.shard(0)).contains(new ArchivedShard(0, 2, -1, 0, 0, 1));
     assertThatThrownBy(() -> record(11, List.of(subject("orders", 30, 9))))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0")
         .hasMessageContaining("incarnation 2 has begun, this is 1");
-    assertThatThrownBy(() -> catalog.open(0, life(1), 0))
+    assertThatThrownBy(() -> catalog.open(0, life(1)))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0");
     assertThat(catalog.subjects(0, "", 10)).containsExactly(subject("orders", 20, 8));
@@ -206,21 +209,18 @@ final class PostgresCatalogTest {
 
   @Test
   void twoLogsThatBeginTheSameIncarnationAreToldApart() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(5, List.of(archived(ORDERS, 7, 5, 5, 33, 5, 30)));
     Incarnation first = new Incarnation(2, -5);
     Incarnation second = new Incarnation(2, 6);
 
-    catalog.open(0, first, 100);
-    assertThatThrownBy(() -> catalog.open(0, second, 100))
+    catalog.open(0, first);
+    assertThatThrownBy(() -> catalog.open(0, second))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0")
         .hasMessageContaining("incarnation 2 has begun, with another log than this one's");
 
-    assertThat(catalog.subjects(0, "", 10))
-        .extracting(ArchivedSubject::lastId)
-        .as("skipped once")
-        .containsExactly(107L);
+    
     assertThatThrownBy(
             () ->
                 catalog.record(
@@ -232,21 +232,49 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void newIncarnationSkipsWhatMayHaveBeenGivenOut() {
-    catalog.open(0, life(1), 0);
-    record(5, List.of(archived(ORDERS, 7, 5, 5, 33, 5, 30)));
+  void recoveryReplacesTheRowsOfTheLostHistoryAndRejectsItsArchivers() {
+    catalog.open(0, life(1));
+    record(5, List.of(subject("orders", 20, 20), subject("later", 1, 1)), new ReservedRange(ORDERS, 8, 9));
+    ArchiveStep ofSplitShard = new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW);
+    catalog.record(ofSplitShard);
+    var recovered = new Catalog.Page(List.of(subject("orders", 7, 7)), List.of());
 
-    catalog.open(0, life(2), 100);
-    catalog.open(0, life(2), 100); // another leader repeats it
+    catalog.resynchronize(0, HashRange.ALL, new ArchiveState(Incarnation.ofRecovery(NOW), true), NOW + 1, List.of(recovered).iterator(), subject -> false);
 
-    assertThat(catalog.subjects(0, "", 10))
-        .containsExactly(archived(ORDERS, 107, 107, 5, 33, 5, 30));
-    assertThat(reserved(ORDERS)).containsExactly(new ReservedRange(ORDERS, 6, 107));
+    assertThat(catalog.subjects(0, "", 10)).isEqualTo(recovered.subjects());
+    assertThat(reserved(ORDERS)).isEmpty();
+    assertThatThrownBy(() -> record(6, List.of())).hasMessageContaining("has taken over shard 0");
+    assertThatThrownBy(() -> catalog.record(ofSplitShard)).hasMessageContaining("has taken over shard 3");
+  }
+
+  @Test
+  void snapshotFromBeforeASplitStaysUntilBothHalvesHaveTheirOwn() {
+    RecoveryTables tables = catalog.recoveryTables();
+    assertThat(tables.snapshots()).as("below feature level 3").isEmpty();
+    catalog.claim("archive");
+    catalog.open(0, life(1));
+    catalog.record(new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW));
+    HashRange parent = new HashRange(0, 3);
+
+    saveSnapshot(parent, 1);
+    saveSnapshot(parent.kept(), 2);
+    assertThat(tables.snapshots()).extracting(RecoveryTables.Snapshot::range).containsOnly(parent, parent.kept());
+    IntStream.rangeClosed(3, 5).forEach(time -> saveSnapshot(parent.child(), time));
+
+    assertThat(tables.snapshots()).extracting(RecoveryTables.Snapshot::range).containsOnly(parent.kept(), parent.child());
+    assertThat(tables.pageHashes(parent)).isEmpty();
+    assertThat(tables.pageHashes(parent.child())).containsOnly("page 4", "page 5");
+  }
+
+  private void saveSnapshot(HashRange range, long timeMillis) {
+    String hash = "page " + timeMillis;
+    catalog.recoveryTables().putPage(range, hash, new byte[1]);
+    catalog.recoveryTables().save(new RecoveryTables.Snapshot(range, timeMillis, List.of(hash)), life(1));
   }
 
   @Test
   void stepOfReservedIdsOnlyKeepsTheLastMessage() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(5, List.of(archived(ORDERS, 3, 3, 3, 33, 3, 30)));
 
     record(6, List.of(archived(ORDERS, 9, 9, 0, 0, 3, 30)));
@@ -257,7 +285,7 @@ final class PostgresCatalogTest {
   @Test
   void settingsOfASubjectAreThoseOfTheLastStep() {
     SubjectSettings settings = new SubjectSettings(60, 1024, 5_000_000_000L, 3600, 1L << 40);
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(1, List.of(new ArchivedSubject(ORDERS, 9, 9, 9, 1, 9, 90, 1, NOW - 5, settings)));
     record(
         2,
@@ -271,7 +299,7 @@ final class PostgresCatalogTest {
 
   @Test
   void deletedSubjectKeepsItsIdsUntilItComesAnew() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     ArchivedSubject deleted =
         new ArchivedSubject(ORDERS, 9, 9, 9, 1, 9, 90, 10, 0, SubjectSettings.DEFAULT);
     ArchivedSubject created =
@@ -286,10 +314,10 @@ final class PostgresCatalogTest {
 
   @Test
   void incarnationOpenedAgainKeepsWhatItRecorded() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     record(10, List.of());
 
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
 
     assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(10);
   }
@@ -303,7 +331,7 @@ final class PostgresCatalogTest {
 
   @Test
   void pagesFollowTheBytesOfTheNames() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     List<String> names =
         List.of("a", "B", "b", "a.b", "a-b", "Z", "é", "\uFFEE", "😀", "~", "0", "a'b");
     record(1, names.stream().map(name -> subject(name, 1, 1)).toList());
@@ -343,7 +371,7 @@ final class PostgresCatalogTest {
             "%s",
             "日本語",
             "😀".repeat(63) + "abc");
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
 
     record(
         1,
@@ -362,7 +390,7 @@ final class PostgresCatalogTest {
 
   @Test
   void tenThousandSubjectsInOneStep() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     int index = 0;
     for (int size : new int[] {1, 100, 10_000}) {
       long best = Long.MAX_VALUE;
@@ -390,7 +418,7 @@ final class PostgresCatalogTest {
                 node ->
                     (Callable<Object>)
                         () -> {
-                          node.open(0, life(1), 0);
+                          node.open(0, life(1));
                           return node.shard(0);
                         })
             .toList());
@@ -419,7 +447,7 @@ final class PostgresCatalogTest {
   @Test
   void tablesOfALevelAppearOnlyWhenItIsRaised() throws Exception {
     String exists = "SELECT count(to_regclass('" + config.schema() + ".of_level_90'))";
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
     catalog.raiseLevel(89);
     assertThat(TestPostgres.sql(exists)).isEqualTo("0");
 
@@ -433,7 +461,7 @@ final class PostgresCatalogTest {
 
   @Test
   void schemaOfAnotherClusterIsRefused() {
-    catalog.open(0, life(1), 0);
+    catalog.open(0, life(1));
 
     try (PostgresCatalog theirs = new PostgresCatalog(config, "theirs", 3);
         PostgresCatalog resized = new PostgresCatalog(config, "ours", 5)) {
@@ -442,7 +470,7 @@ final class PostgresCatalogTest {
           .hasMessageContaining("belongs to cluster \"ours\" with 3 shards")
           .hasMessageContaining("this node to \"theirs\" with 3")
           .hasMessageContaining("set postgres.schema");
-      assertThatThrownBy(() -> resized.open(0, life(1), 0))
+      assertThatThrownBy(() -> resized.open(0, life(1)))
           .isInstanceOf(ArchiveException.class)
           .hasMessageContaining("with 3 shards, this node to \"ours\" with 5");
     }

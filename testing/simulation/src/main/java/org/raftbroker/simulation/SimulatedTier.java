@@ -4,8 +4,6 @@ import static java.time.Duration.ofMillis;
 
 import java.time.Duration;
 import java.util.Iterator;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -14,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.SharedArchive;
@@ -28,8 +27,6 @@ import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedShard;
-import org.raftbroker.storage.Catalog.ArchivedSubject;
-import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LostRange;
 
@@ -52,7 +49,13 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
     this.archive = new SimulatedArchive(world);
     this.config =
         new ArchiveConfig(
-            true, Long.MAX_VALUE, ofMillis(300), world.between(0, 5_000), 200, 1 << 20);
+            true,
+            Long.MAX_VALUE,
+            ofMillis(300),
+            world.between(0, 5_000),
+            ofMillis(3_000),
+            200,
+            1 << 20);
     this.budgetBytes = world.chance(0.7) ? 0 : Long.MAX_VALUE;
     this.enabledNanos = world.between(0, 20_000).toNanos();
   }
@@ -70,7 +73,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
             this,
             this,
             config,
-            false,
+            node::millis, // a backup is always recent, so removals are held
             () -> budgetBytes,
             node::millis,
             new NestedWait(process),
@@ -159,7 +162,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
   }
 
   @Override
-  public void open(int shard, Incarnation incarnation, long skippedIds) {}
+  public void open(int shard, Incarnation incarnation) {}
 
   @Override
   public void record(ArchiveStep step) {}
@@ -167,21 +170,12 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
   @Override
   public boolean resynchronize(
       int shard,
+      HashRange range,
       ArchiveState state,
       long nowMillis,
       Iterator<Page> pages,
       Predicate<Subject> isForgotten) {
     return false;
-  }
-
-  @Override
-  public List<ArchivedSubject> subjects(int shard, String afterName, int limit) {
-    return List.of();
-  }
-
-  @Override
-  public Map<Subject, List<Changes.ReservedRange>> reserved(List<Subject> subjects) {
-    return Map.of();
   }
 
   @Override

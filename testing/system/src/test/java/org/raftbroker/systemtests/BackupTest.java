@@ -87,8 +87,7 @@ class BackupTest {
     assertThat(ctl(restored, "retention list")).contains("jobs.>");
     restored.client(1).publish("jobs.a", "job4");
 
-    assertThatThrownBy(() -> ctl(restored, "backup create " + backups))
-        .hasMessageContaining("give each cluster its own target");
+    assertThat(ctl(restored, "backup create " + backups)).contains("were sent");
 
     // A restored cluster restarts like any other, and replaces a disk without its backup.
     DirectoryTree.delete(Path.of(backups));
@@ -248,7 +247,9 @@ class BackupTest {
                 "--yes"));
     cluster.restart(1);
 
-    assertThat(said).contains("shard 2: this node has the log until 20", "is lost");
+    assertThat(said)
+        .contains(
+            "shard 2\n  source: the replica on n1\n  recovery point: 20", "not responding: n2, n3");
     SUBJECTS.forEach(subject -> assertThat(fetch(cluster, subject, 1)).isEqualTo("kept"));
     long newId = cluster.client(1).publish("load.a", "new");
     assertThat(newId).isGreaterThan(lostId);

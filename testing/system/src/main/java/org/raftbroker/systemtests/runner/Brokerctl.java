@@ -54,6 +54,8 @@ final class Brokerctl {
             "--node=n2",
             "--node=n3",
             "--node=n4",
+            "--node=n5",
+            "--node=n6",
             "--client=" + CLIENT,
             "--proxy=" + PROXY));
   }
@@ -77,9 +79,25 @@ final class Brokerctl {
 
   /** Runs a command that must succeed, and returns its output. */
   String run(String... arguments) throws IOException, InterruptedException {
+    return require(withTimeout(arguments));
+  }
+
+  private List<String> withTimeout(String... arguments) {
     List<String> all = new ArrayList<>(connected(arguments));
     all.add(0, "--timeout=" + CALL_TIMEOUT.toSeconds() + "s");
-    return require(all);
+    return all;
+  }
+
+  /** Starts a command that runs until the caller destroys it. */
+  Process start(Path output, String... arguments) throws IOException {
+    return start(output, withTimeout(arguments));
+  }
+
+  private static Process start(Path output, List<String> arguments) throws IOException {
+    ProcessBuilder builder =
+        new ProcessBuilder(ServerProgram.launcher().resolveSibling("brokerctl").toString());
+    builder.command().addAll(arguments);
+    return builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
   }
 
   /** Runs {@code brokerctl cluster --check}. */
@@ -106,11 +124,8 @@ final class Brokerctl {
   }
 
   private static Result execute(List<String> arguments) throws IOException, InterruptedException {
-    ProcessBuilder builder =
-        new ProcessBuilder(ServerProgram.launcher().resolveSibling("brokerctl").toString());
-    builder.command().addAll(arguments);
     Path output = Files.createTempFile("raftbroker-brokerctl", ".log");
-    Process process = builder.redirectErrorStream(true).redirectOutput(output.toFile()).start();
+    Process process = start(output, arguments);
     try {
       if (!process.waitFor(Wait.BOUND.toSeconds(), TimeUnit.SECONDS)) {
         throw new IllegalStateException(

@@ -103,6 +103,11 @@ final class Brokers {
         power == null ? this::onOrdinaryDisk : power::onNewDisk, settings.of(cluster.size() + 1));
   }
 
+  /** Adds settings for the next start of every node. */
+  void configureAll(String yaml) {
+    all().forEach(n -> cluster.configure(n, NodeSettings.merge(List.of(settings.of(n), yaml))));
+  }
+
   /** Kills a node, and gives it an empty disk. */
   void killAndErase(int n) {
     cluster.node(n).kill();

@@ -91,6 +91,18 @@ final class Databases {
     Wait.until("the new primary's catalog has " + lost, () -> hasSubject(primary, lost));
   }
 
+  /**
+   * Waits until the catalog has a metadata snapshot of every shard that is newer than this call.
+   */
+  void awaitMetadataSnapshots() {
+    String query =
+        "SELECT count(*) FROM raftbroker.snapshots WHERE taken_at_millis > "
+            + System.currentTimeMillis();
+    Wait.until(
+        "all shards have a new metadata snapshot",
+        () -> count(primary, query) == testbed.cluster().shardsNow());
+  }
+
   /** Publishes to a new subject, and returns it. No later publish can repair the subject's row. */
   String publishMarker() {
     markers++;

@@ -72,6 +72,23 @@ final class Plan {
   List<Operation> operations = List.of();
 
   @Option(
+      names = "--disaster",
+      paramLabel = "NAME",
+      split = ",",
+      description =
+          "Ends each cluster's run with a disaster and its recovery, drawn from these names: ${COMPLETION-CANDIDATES}.")
+  List<Disaster> disasters = List.of();
+
+  @Option(
+      names = "--disaster-nodes",
+      paramLabel = "N",
+      split = ",",
+      defaultValue = "3",
+      description =
+          "The cluster first grows to a size that is drawn from these numbers, 3 to 6. Default: 3.")
+  List<Integer> disasterNodes;
+
+  @Option(
       names = "--storage",
       paramLabel = "NAME",
       description = "embedded (default), or databases: Cassandra, and PostgreSQL with a standby.")
@@ -255,6 +272,9 @@ final class Plan {
     rules.put(
         "--interval and --forget-after must not be negative",
         intervalSeconds >= 0 && forgetAfterSeconds >= 0);
+    rules.put(
+        "--disaster-nodes must be from 3 to 6",
+        disasterNodes.stream().allMatch(nodes -> nodes >= 3 && nodes <= 6));
     return rules.entrySet().stream()
         .filter(rule -> !rule.getValue())
         .map(Map.Entry::getKey)

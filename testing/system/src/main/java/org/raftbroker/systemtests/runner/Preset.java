@@ -38,6 +38,14 @@ enum Preset {
       """,
       ""),
 
+  /** One disaster on three or six secured nodes; add {@code --storage databases} for the tier. */
+  DISASTER(
+      """
+      --disaster=quorum-lost,disks-lost,mistaken-purge --disaster-nodes=3,6 --security=tls
+      --shards=2 --workloads=original --interval=0 --rounds=1
+      """,
+      "archive: {localRetention: 0s}"),
+
   /** The recommended deployment: mTLS, Envoy, three Cassandra nodes, PostgreSQL with a standby. */
   PRODUCTION(
       """

@@ -27,6 +27,9 @@ final class Run {
       try {
         disturb(testbed);
         verify(testbed);
+        if (report.passed() && !plan.disasters.isEmpty()) {
+          new DisasterRecovery(testbed, random).run();
+        }
       } catch (Exception e) {
         fail(e);
         report.say(testbed.brokerctl().check().output());

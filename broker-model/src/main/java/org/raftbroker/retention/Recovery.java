@@ -1,0 +1,50 @@
+package org.raftbroker.retention;
+
+import java.util.Map;
+import java.util.TreeMap;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogRecovery;
+
+/**
+ * A disaster recovery that rolled a shard back. The lost history may have assigned IDs, so each
+ * subject skips a range of IDs before its next message or reservation.
+ *
+ * @param logMillis the log time just after the last recovered entry
+ * @param timeMillis the wall-clock time of the recovery; history between the two times is lost
+ * @param skippedIds the number of IDs that a subject skips, unless it is a busy subject
+ * @param busySubjects larger skips by subject name
+ * @param isDrill whether the original cluster still runs, and still owns the databases
+ */
+public record Recovery(
+    long logMillis,
+    long timeMillis,
+    long skippedIds,
+    Map<String, Long> busySubjects,
+    boolean isDrill) {
+  public Recovery {
+    busySubjects = Map.copyOf(busySubjects);
+  }
+
+  public long skippedIdsOf(Subject subject) {
+    return busySubjects.getOrDefault(subject.name(), skippedIds);
+  }
+
+  LogRecovery toProto() {
+    return LogRecovery.newBuilder()
+        .setLogMillis(logMillis)
+        .setTimeMillis(timeMillis)
+        .setSkippedIds(skippedIds)
+        .putAllBusySubjects(new TreeMap<>(busySubjects))
+        .setDrill(isDrill)
+        .build();
+  }
+
+  static Recovery of(LogRecovery proto) {
+    return new Recovery(
+        proto.getLogMillis(),
+        proto.getTimeMillis(),
+        proto.getSkippedIds(),
+        proto.getBusySubjectsMap(),
+        proto.getDrill());
+  }
+}

@@ -1,0 +1,81 @@
+package org.raftbroker.raft.apply;
+
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.stream.Collectors;
+import org.raftbroker.retention.Recovery;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * The ID rule of every recovery. It assumes that, since the recovery point, no subject has used
+ * more than {@code minIds}, or twice as many IDs as its earlier rate suggests.
+ *
+ * @param minIds the number of IDs that every subject skips
+ * @param followsRates false if the operator has chosen the number
+ * @param earlierTotal the highest {@code Retention.skippedIds} that another recovery has reached
+ *     since the recovery point; this recovery continues above it
+ */
+public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
+  private static final int RATE_FACTOR = 2;
+
+  /** Rates are averaged over at least an hour, so that a burst is not taken for a steady rate. */
+  private static final long RATE_WINDOW_MILLIS = 3_600_000;
+
+  /** Beyond this many busy subjects, all subjects skip more IDs. */
+  private static final int MAX_BUSY_SUBJECTS = 1_024;
+
+  private static final int PAGE_SUBJECTS = 1_000;
+
+  /** Returns the recovery of a shard at a wall-clock time. Reads all its subjects. */
+  public Recovery decide(ShardView view, long timeMillis, boolean isDrill) {
+    long offset = Math.max(0, earlierTotal - view.retention().skippedIds());
+    long skippedIds = offset + minIds;
+    var busy = new PriorityQueue<Map.Entry<String, Long>>(Map.Entry.comparingByValue());
+    List<KnownSubject> page = followsRates ? view.subjects("", "", PAGE_SUBJECTS) : List.of();
+    while (!page.isEmpty()) {
+      for (KnownSubject known : page) {
+        long ids =
+            offset
+                + (long)
+                    (RATE_FACTOR * idsPerMilli(view, known) * (timeMillis - view.lastTimeMillis()));
+        if (ids > skippedIds) {
+          busy.add(Map.entry(known.subject().name(), ids));
+        }
+        if (busy.size() > MAX_BUSY_SUBJECTS) {
+          skippedIds = busy.remove().getValue();
+        }
+      }
+      page = view.subjects("", page.get(page.size() - 1).subject().name(), PAGE_SUBJECTS);
+    }
+    return new Recovery(
+        view.lastTimeMillis() + 1,
+        timeMillis,
+        skippedIds,
+        busy.stream().collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue)),
+        isDrill);
+  }
+
+  /** Returns the higher of a subject's lifetime rate and its rate in the last hour. */
+  private static double idsPerMilli(ShardView view, KnownSubject known) {
+    SubjectState state = known.state();
+    Retention retention = view.retention();
+    long usedIds =
+        state.highestUsedId(known.subject(), retention)
+            - Math.max(retention.floor(known.subject()), view.archive().idFloor());
+    for (Recovery earlier : retention.recoveries()) {
+      usedIds -= earlier.skippedIdsOf(known.subject()) - earlier.skippedIds();
+    }
+    long ageMillis = Math.max(RATE_WINDOW_MILLIS, view.lastTimeMillis() - state.createdAtMillis());
+    long windowStart = view.lastTimeMillis() - RATE_WINDOW_MILLIS;
+    long recentIds = 0;
+    if (state.head().millis() >= windowStart) {
+      long fromId = view.firstIdAtOrAfter(known.subject(), windowStart);
+      recentIds = Math.min(state.stored().messages(), state.lastId() - fromId + 1);
+    }
+    return Math.max((double) usedIds / ageMillis, (double) recentIds / RATE_WINDOW_MILLIS);
+  }
+}

@@ -1,0 +1,187 @@
+package org.raftbroker.raft.apply;
+
+import com.google.protobuf.ByteString;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.log.LogGroup;
+import org.raftbroker.proto.log.LogMetadataPage;
+import org.raftbroker.retention.Recovery;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.Changes;
+import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.ShardView;
+import org.raftbroker.storage.SplitState;
+import org.raftbroker.storage.SubjectState;
+import org.raftbroker.storage.SubjectState.Gap;
+import org.raftbroker.storage.VersionedMap;
+
+/**
+ * Decides what a disaster recovery changes in a store before it becomes a replica. These changes
+ * never pass through a log. Pure; each instance decides one write.
+ */
+public final class RecoveryRules {
+  /** The catalog does not distinguish gaps from reservations, so shorter runs count as reserved. */
+  private static final long MIN_GAP_IDS = 1_000;
+
+  private static final int MAX_GAPS = 64;
+
+  private final ShardView view;
+  private final long term;
+  private final long logIndex;
+  private final GroupEdits groups;
+  private long timeMillis;
+  private int level;
+  private Retention retention;
+  private ArchiveState archive;
+  private @Nullable VersionedMap clusterMap;
+  private @Nullable SplitState split;
+
+  public RecoveryRules(ShardView view, long term, long logIndex) {
+    this.view = view;
+    this.term = term;
+    this.logIndex = logIndex;
+    this.groups = new GroupEdits(view);
+    this.timeMillis = view.lastTimeMillis();
+    this.level = view.level();
+    this.retention = view.retention();
+    this.archive = view.archive();
+  }
+
+  /**
+   * Skips IDs, pauses all groups and starts a new incarnation of the archive. It also raises the
+   * feature level, because older releases would ignore the skipped IDs.
+   *
+   * @param range the subjects that the shard keeps; the store may be from before a split
+   * @param newMap the cluster map for shard 0; null for other shards
+   */
+  public Changes recover(Recovery recovery, HashRange range, @Nullable ByteString newMap) {
+    timeMillis = recovery.logMillis();
+    level = Math.max(level, FeatureLevel.ISOLATION);
+    long floor =
+        retention.restoreFloor() == Retention.UNDECIDED
+            ? recovery.timeMillis() * 1_000
+            : retention.restoreFloor();
+    retention = retention.withRestoreFloor(Math.max(floor, archive.idFloor())).after(recovery);
+    if (archive.open()) {
+      archive =
+          archive.withIncarnation(
+              Incarnation.ofRecovery(
+                  Math.max(recovery.timeMillis(), archive.incarnation().number() + 1)));
+    }
+    if (!range.equals(view.split().range())) {
+      split = new SplitState(range, logIndex, true, SplitState.Pruned.NOTHING);
+    }
+    if (newMap != null) {
+      // Other nodes and shards may know later versions from the lost history.
+      clusterMap =
+          new VersionedMap(
+              Math.max(view.clusterMap().version() + 1, recovery.timeMillis()),
+              newMap.asReadOnlyByteBuffer());
+      retention =
+          retention.withPolicies(
+              Math.max(retention.version() + 1, recovery.timeMillis()),
+              retention.policies(),
+              retention.changedAtMillis());
+    }
+    view.groups("", Group.MAX_COUNT).forEach(group -> groups.replace(group.name(), paused(group)));
+    return changes();
+  }
+
+  private static Group paused(Group group) {
+    // The copies of a group in all shards must keep equal revisions, and none may become 0.
+    long revision = group.revision() == -1 ? 1 : group.revision() + 1;
+    return group.withSettings(group.settings().toBuilder().setPaused(true).build(), revision);
+  }
+
+  /** Loads the first page of a metadata snapshot into an empty store. */
+  public Changes loadHeader(LogMetadataPage header, long pointMillis) {
+    retention = Retention.of(header.getRetention());
+    timeMillis =
+        retention.recoveries().stream()
+            .mapToLong(Recovery::logMillis)
+            .reduce(pointMillis, Math::max);
+    if (!header.getClusterMap().isEmpty()) {
+      clusterMap = new VersionedMap(1, header.getClusterMap().asReadOnlyByteBuffer());
+    }
+    for (LogGroup saved : header.getGroupsList()) {
+      // The group's search for work counts its backlog again.
+      Progress progress = new Progress(0, saved.getSettled(), saved.getRemoved(), 0, 0, "");
+      groups.replace(saved.getName(), Group.of(saved).inShard(saved.getStartMillis(), progress));
+    }
+    return changes();
+  }
+
+  /** Loads the cursors and dead letters of a range, after the store has adopted its subjects. */
+  public Changes loadRows(LogMetadataPage page, HashRange range) {
+    for (LogMetadataPage.Row row : page.getRowsList()) {
+      Group group = Objects.requireNonNull(view.group(row.getGroup()));
+      Subject subject = Subject.accepted(row.getSubject());
+      if (row.hasDeadLetter() && range.contains(subject)) {
+        groups.replaceDeadLetter(group, subject, row.getDeadLetter().getId(), row.getDeadLetter());
+      } else if (row.hasCursor() && view.subject(subject) != null) {
+        Cursor cursor = Cursor.decode(row.getCursor().toByteArray());
+        groups.put(group, subject, cursor);
+        groups.counts(group).stoppedSubjects += cursor.isStopped() ? 1 : 0;
+      }
+    }
+    return changes();
+  }
+
+  /** Returns an adopted subject whose longest reserved runs are gaps. */
+  static SubjectState withGaps(
+      SubjectState adopted, SubjectState before, List<ReservedRange> reserved) {
+    List<Gap> gaps =
+        Stream.concat(
+                before.kept().gaps().stream(),
+                reserved.stream().map(run -> new Gap(run.fromId(), run.toId())))
+            .filter(
+                gap ->
+                    gap.toId() >= adopted.firstId() && gap.toId() - gap.fromId() + 1 >= MIN_GAP_IDS)
+            .sorted(Comparator.comparingLong(gap -> gap.fromId() - gap.toId()))
+            .limit(MAX_GAPS)
+            .sorted(Comparator.comparingLong(Gap::fromId))
+            .toList();
+    SubjectState state = adopted;
+    for (Gap gap : gaps) {
+      state = state.withGap(gap);
+    }
+    return state;
+  }
+
+  private Changes changes() {
+    return new Changes(
+        term,
+        logIndex,
+        timeMillis,
+        level,
+        Map.of(),
+        List.of(),
+        List.of(),
+        Map.of(),
+        List.of(),
+        List.of(),
+        List.of(),
+        List.of(),
+        archive,
+        List.of(),
+        List.of(),
+        new Changes.Kept(Map.of(), List.of(), Map.of(), List.of(), Map.of(), Set.of(), retention),
+        Changes.Tier.NONE,
+        clusterMap,
+        groups.changes(List.of()),
+        split);
+  }
+}

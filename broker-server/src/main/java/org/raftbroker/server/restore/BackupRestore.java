@@ -1,0 +1,101 @@
+package org.raftbroker.server.restore;
+
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.DSYNC;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.backup.Backup;
+import org.raftbroker.backup.BackupException;
+import org.raftbroker.backup.Repository;
+import org.raftbroker.backup.Repository.Part;
+import org.raftbroker.backup.RestorePoint;
+import org.raftbroker.proto.backup.StoredEntry;
+import org.raftbroker.proto.backup.StoredFile;
+import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.proto.cluster.ShardRecovery;
+import org.raftbroker.proto.cluster.ShardRecovery.Source;
+import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.ratis.StagedShards;
+
+/** Restores shards from a backup target. One thread; blocks. */
+record BackupRestore(Repository repository, Consumer<String> progress) {
+  /** Returns what the backups offer for each shard; {@code until} is null for the latest point. */
+  List<ShardRecovery> offers(@Nullable Instant until, int firstShards) throws IOException {
+    RestorePoint point = repository.point(until);
+    Backup backup = repository.backup(point.backup());
+    if (backup.firstShards() != firstShards) {
+      throw new BackupException(
+          "the backup's cluster began with %s shards; set cluster.shards to that, and empty node.dataDir"
+              .formatted(backup.firstShards()));
+    }
+    return Collections.nCopies(
+        backup.manifest().getShardsCount(),
+        ShardRecovery.newBuilder()
+            .setSource(Source.BACKUP)
+            .setSnapshotMillis(point.backup().toEpochMilli())
+            .setPointMillis(point.until().toEpochMilli())
+            .build());
+  }
+
+  /** Stages this node's shards, and follows the splits of all shards that come from the backup. */
+  void stage(RecoveryPlan plan, ShardRecovery point, String selfId, StagedShards shards)
+      throws IOException {
+    Backup backup = repository.backup(Instant.ofEpochMilli(point.getSnapshotMillis()));
+    List<Backup.Segment> segments = backup.logUntil(Instant.ofEpochMilli(point.getPointMillis()));
+    for (int shard = 0; shard < plan.getShardsCount(); shard++) {
+      if (plan.getShards(shard).getSource() == Source.BACKUP
+          && plan.getShards(shard).getMembersList().contains(selfId)) {
+        Path files = shards.downloadDirectory(shard + "." + point.getSnapshotMillis());
+        download(shard, backup.manifest().getShards(shard).getFilesList(), files);
+        shards.add(shard, files);
+      }
+    }
+    for (Backup.Segment segment : segments) {
+      progress.accept("restoring the log, now at " + segment.until());
+      for (StoredEntry entry : repository.get(backup.time(), segment).getEntriesList()) {
+        if (RecoveryPlans.sourceOf(plan, shards.layout(), entry.getShard()).getSource()
+            == Source.BACKUP) {
+          shards.apply(
+              entry.getShard(),
+              new EncodedEntry(entry.getTerm(), entry.getIndex(), entry.getContent()),
+              point.getPointMillis());
+        }
+      }
+    }
+  }
+
+  /** Keeps the files that an earlier attempt has completed. */
+  private void download(int shard, List<StoredFile> files, Path directory) throws IOException {
+    long leftBytes = files.stream().mapToLong(StoredFile::getBytes).sum();
+    Path draft = directory.resolve("draft");
+    for (StoredFile file : files) {
+      progress.accept("restoring shard %s, %s MiB to go".formatted(shard, leftBytes >> 20));
+      leftBytes -= file.getBytes();
+      if (!file.getName().matches("[A-Za-z0-9][A-Za-z0-9.-]*")) {
+        throw new BackupException("the backup has a file with the name " + file.getName());
+      }
+      Path complete = directory.resolve(file.getName());
+      if (Files.exists(complete) && Files.size(complete) == file.getBytes()) {
+        continue;
+      }
+      try (OutputStream out =
+          Files.newOutputStream(draft, CREATE, TRUNCATE_EXISTING, WRITE, DSYNC)) {
+        for (Part part : Part.of(file)) {
+          out.write(repository.get(part).toByteArray());
+        }
+      }
+      Files.move(draft, complete, StandardCopyOption.ATOMIC_MOVE);
+    }
+  }
+}

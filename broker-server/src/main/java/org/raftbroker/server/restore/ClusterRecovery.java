@@ -1,0 +1,304 @@
+package org.raftbroker.server.restore;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.backup.BackupException;
+import org.raftbroker.backup.Repository;
+import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Layout;
+import org.raftbroker.proto.cluster.DiskReport;
+import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.proto.cluster.ShardRecovery;
+import org.raftbroker.proto.cluster.ShardRecovery.Source;
+import org.raftbroker.raft.apply.IdSkip;
+import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.placement.ClusterMapCodec;
+import org.raftbroker.raft.placement.Placement;
+import org.raftbroker.raft.ratis.DataDirectory;
+import org.raftbroker.raft.ratis.StagedReplica;
+import org.raftbroker.raft.ratis.StagedShards;
+import org.raftbroker.raft.ratis.Survivor;
+import org.raftbroker.retention.Recovery;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.VersionedMap;
+import org.raftbroker.storage.postgres.PostgresCatalog;
+import org.raftbroker.storage.rocksdb.RocksStores;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Plans a disaster recovery, and stages this node's part of a plan. A restore, {@code
+ * --recover-from-archive} and {@code --force-new-cluster} differ only in their sources. One thread
+ * at a time; every method but {@link #progress} blocks.
+ */
+public final class ClusterRecovery {
+  private static final Logger log = LoggerFactory.getLogger(ClusterRecovery.class);
+
+  final RestoreConfig config;
+  final ClusterMap firstMap;
+  private final String selfId;
+  private final Survivor disk;
+  private final @Nullable PostgresCatalog catalog;
+  private volatile @Nullable String progress;
+
+  /**
+   * @param firstMap the map that an empty cluster would start with
+   * @param catalog null with embedded storage
+   */
+  public ClusterRecovery(
+      RestoreConfig config,
+      ClusterMap firstMap,
+      String selfId,
+      Survivor disk,
+      @Nullable PostgresCatalog catalog) {
+    this.config = config;
+    this.firstMap = firstMap;
+    this.selfId = selfId;
+    this.disk = disk;
+    this.catalog = catalog;
+  }
+
+  /** Returns what is being staged, for operators; null if nothing is. Any thread. */
+  public @Nullable String progress() {
+    return progress;
+  }
+
+  /** Plans the recovery of empty nodes; fails if no source has a cluster. */
+  public RecoveryPlan planForEmptyNodes() throws IOException {
+    RecoveryPlanner planner = planner();
+    if (planner.stored().isEmpty()) {
+      throw new BackupException(
+          config.fromDatabases()
+              ? "the catalog has no cluster to recover; check postgres.url and postgres.schema"
+              : "no source is configured; set restore.from or restore.fromDatabases");
+    }
+    return aboveEarlierRecoveries(planner.forEmptyNodes(firstMap));
+  }
+
+  /** Plans the recovery of a lost quorum. The first report is this node's. */
+  public RecoveryPlan planForSurvivors(List<DiskReport> survivors) throws IOException {
+    return aboveEarlierRecoveries(planner().forSurvivors(survivors, UUID.randomUUID().toString()));
+  }
+
+  private RecoveryPlanner planner() throws IOException {
+    List<List<ShardRecovery>> stored = new ArrayList<>();
+    if (!config.from().isEmpty()) {
+      try (Repository repository = Repository.at(config.from())) {
+        stored.add(backups(repository).offers(config.until(), disk.firstShards()));
+      }
+    }
+    if (config.fromDatabases()) {
+      stored.add(databases().offers());
+    }
+    stored.removeIf(List::isEmpty);
+    return new RecoveryPlanner(config, System.currentTimeMillis(), stored);
+  }
+
+  /**
+   * Recoveries from before a shard's recovery point are part of its state, or of another cluster.
+   */
+  private RecoveryPlan aboveEarlierRecoveries(RecoveryPlan plan) throws IOException {
+    RecoveryPlan.Builder raised = plan.toBuilder();
+    for (ShardRecovery.Builder shard : raised.getShardsBuilderList()) {
+      if (shard.getSource() == Source.BACKUP || shard.getSource() == Source.DATABASES) {
+        shard.setEarlierSkippedIds(skippedIdsSince(shard.getSnapshotMillis()));
+      }
+    }
+    return raised.build();
+  }
+
+  private long skippedIdsSince(long timeMillis) throws IOException {
+    long inCatalog = catalog == null ? 0 : catalog.recoveryTables().skippedIdsSince(timeMillis);
+    if (config.from().isEmpty()) {
+      return inCatalog;
+    }
+    try (Repository repository = Repository.at(config.from())) {
+      return Math.max(inCatalog, repository.skippedIdsSince(Instant.ofEpochMilli(timeMillis)));
+    }
+  }
+
+  /** Fails if a restore would take the databases from a running cluster. */
+  void requireOriginalStopped() throws BackupException {
+    if (catalog != null
+        && !config.drill()
+        && catalog.recoveryTables().hasHeartbeatWithin(MetadataSnapshots.HEARTBEAT_TIMEOUT)) {
+      throw new BackupException(
+          "a cluster has used these databases in the last %s s; stop it, or set restore.drill to restore a copy that only reads them"
+              .formatted(MetadataSnapshots.HEARTBEAT_TIMEOUT.toSeconds()));
+    }
+  }
+
+  /** Returns whether the catalog is known to have an earlier cluster. */
+  boolean hasUsedDatabases() {
+    try {
+      return catalog != null && catalog.shard(0).isPresent();
+    } catch (ArchiveException e) {
+      log.atInfo()
+          .addKeyValue("why", e.getMessage())
+          .log("cannot read the catalog yet; each shard checks it before its first ID");
+      return false;
+    }
+  }
+
+  /**
+   * Applies the plan of {@code --force-new-cluster}, if there is one. Call it before replicas
+   * start.
+   */
+  public void applyIfRequested(DataDirectory data, RocksStores stores) throws IOException {
+    String text = disk.requestedPlan();
+    RecoveryPlan plan = RecoveryPlans.decode(text).orElse(null);
+    try {
+      if (plan != null && plan.getPreviousClusterId().equals(data.clusterId())) {
+        Layout layout = stage(plan, data, stores);
+        disk.commit(
+            data,
+            plan,
+            text,
+            selfId,
+            IntStream.range(0, layout.count())
+                .boxed()
+                .filter(shard -> isStagedHere(RecoveryPlans.sourceOf(plan, layout, shard)))
+                .collect(Collectors.toSet()));
+        log.atWarn().addKeyValue("clusterId", data.clusterId()).log("recovery plan applied");
+      }
+    } finally {
+      disk.clearRequest();
+    }
+  }
+
+  private boolean isStagedHere(ShardRecovery shard) {
+    return shard.getSource() != Source.QUORUM && shard.getMembersList().contains(selfId);
+  }
+
+  /** Stages this node's replicas, which may take hours, and returns the recovered layout. */
+  Layout stage(RecoveryPlan plan, DataDirectory data, RocksStores stores) throws IOException {
+    Layout planned = new Layout(disk.firstShards(), plan.getShardsCount());
+    try (StagedShards shards = new StagedShards(data, stores, planned)) {
+      for (int shard = 0; shard < planned.count(); shard++) {
+        ShardRecovery source = plan.getShards(shard);
+        progress = "restoring shard " + shard + " from " + RecoveryPlans.source(source);
+        if (isStagedHere(source) && source.getSource() == Source.REPLICA) {
+          disk.stage(data, stores, shard, shards);
+        } else if (isStagedHere(source) && source.getSource() == Source.DATABASES) {
+          databases().stage(plan, planned.range(shard), shards.addEmpty(shard));
+        }
+      }
+      stageBackup(plan, shards);
+      for (Map.Entry<Integer, StagedReplica> staged : shards.replicas().entrySet()) {
+        finish(plan, shards.layout(), staged.getKey(), staged.getValue());
+      }
+      return shards.layout();
+    } finally {
+      progress = null;
+    }
+  }
+
+  private void stageBackup(RecoveryPlan plan, StagedShards shards) throws IOException {
+    // Every initial member reads the log, because all must find the same splits.
+    Optional<ShardRecovery> point =
+        plan.getShardsList().stream()
+            .filter(
+                shard ->
+                    shard.getSource() == Source.BACKUP
+                        && (isStagedHere(shard) || plan.getClusterId().isEmpty()))
+            .findFirst();
+    if (point.isPresent() && config.from().isEmpty()) {
+      throw new BackupException(
+          "the recovery plan needs "
+              + RecoveryPlans.source(point.get())
+              + "; set restore.from on this node");
+    }
+    if (point.isPresent()) {
+      try (Repository repository = Repository.at(config.from())) {
+        backups(repository).stage(plan, point.get(), selfId, shards);
+      }
+    }
+  }
+
+  private void finish(RecoveryPlan plan, Layout layout, int shard, StagedReplica replica)
+      throws IOException {
+    if (replica.view().archive().open() && catalog == null) {
+      throw new BackupException(
+          "the recovered cluster has messages in Cassandra; set archive.enabled, and name its databases");
+    }
+    ShardRecovery source = RecoveryPlans.sourceOf(plan, layout, shard);
+    Recovery recovery =
+        new IdSkip(source.getMinSkippedIds(), !plan.getFixedSkip(), source.getEarlierSkippedIds())
+            .decide(replica.view(), plan.getTimeMillis(), plan.getDrill());
+    HashRange range =
+        layout.range(shard).modulus() == layout.first() ? HashRange.ALL : layout.range(shard);
+    ByteString map =
+        shard == 0
+            ? ClusterMapCodec.encode(recoveredMap(plan, layout, replica.view().clusterMap()))
+            : null;
+    replica.write(rules -> rules.recover(recovery, range, map));
+    if (source.getSource() != Source.REPLICA && !plan.getDrill()) {
+      recordRecovery(plan, replica.view().retention().skippedIds());
+    }
+    replica.writeSnapshot();
+    log.atWarn()
+        .addKeyValue("shard", shard)
+        .addKeyValue("source", RecoveryPlans.source(source))
+        .addKeyValue("recoveryPoint", Instant.ofEpochMilli(source.getPointMillis()))
+        .addKeyValue("skippedIds", recovery.skippedIds())
+        .addKeyValue("busySubjects", recovery.busySubjects())
+        .addKeyValue("idRule", RecoveryPlans.idRule(plan, source))
+        .log(
+            shard == 0
+                ? "shard recovered; groups are paused; keys and permissions that were revoked after the recovery point are valid again"
+                : "shard recovered");
+  }
+
+  private ClusterMap recoveredMap(RecoveryPlan plan, Layout layout, VersionedMap stored) {
+    ClusterMap earlier =
+        stored.version() == 0
+            ? firstMap
+            : ClusterMapCodec.decode(ByteString.copyFrom(stored.content()));
+    int replicas = plan.getClusterId().isEmpty() ? firstMap.replicas() : earlier.replicas();
+    ClusterMap map = RecoveryPlans.clusterMap(plan, layout, replicas).inheriting(earlier);
+    return map.withPlacements(Placement.of(map));
+  }
+
+  private void recordRecovery(RecoveryPlan plan, long skippedIds) throws IOException {
+    if (catalog != null) {
+      catalog.raiseLevel(FeatureLevel.ISOLATION);
+      catalog.recoveryTables().recordRecovery(plan.getTimeMillis(), skippedIds);
+    }
+    if (config.from().isEmpty()) {
+      return;
+    }
+    try (Repository repository = Repository.at(config.from())) {
+      repository.recordRecovery(Instant.ofEpochMilli(plan.getTimeMillis()), skippedIds);
+    } catch (BackupException e) {
+      if (!plan.getFixedSkip()) {
+        throw new BackupException(
+            e.getMessage()
+                + "; a restore records its skipped IDs there, so make the target writable, or set restore.skipIds above all IDs that were used or skipped since the backup");
+      }
+      log.atWarn()
+          .addKeyValue("why", e.getMessage())
+          .log(
+              "the restore is not recorded in the backup target; another restore needs a higher restore.skipIds");
+    }
+  }
+
+  private BackupRestore backups(Repository repository) {
+    return new BackupRestore(repository, text -> progress = text);
+  }
+
+  private DatabaseRestore databases() {
+    return new DatabaseRestore(
+        Objects.requireNonNull(catalog, "the recovery plan needs archive.enabled"), firstMap);
+  }
+}

@@ -1,0 +1,174 @@
+package org.raftbroker.server.restore;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.Layout;
+import org.raftbroker.message.Subject;
+import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.proto.cluster.ShardRecovery;
+import org.raftbroker.proto.cluster.ShardRecovery.Source;
+import org.raftbroker.proto.log.LogMetadataPage;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.placement.ClusterMapCodec;
+import org.raftbroker.raft.ratis.StagedReplica;
+import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.Catalog.ArchivedShard;
+import org.raftbroker.storage.Catalog.ArchivedSubject;
+import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.Incarnation;
+import org.raftbroker.storage.postgres.PostgresCatalog;
+import org.raftbroker.storage.postgres.RecoveryTables.Snapshot;
+
+/**
+ * Restores shards from the catalog's subjects and from the {@link MetadataSnapshots}. Message
+ * bodies stay in Cassandra. Writes to neither database. One thread; blocks.
+ *
+ * @param firstMap stands in for the cluster map if there is no snapshot, as under release 1.1
+ */
+record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
+  private static final int PAGE_SUBJECTS = 500;
+
+  /** Returns what the databases offer for each shard; empty if they have no cluster. */
+  List<ShardRecovery> offers() {
+    if (catalog.shard(0).isEmpty()) {
+      return List.of();
+    }
+    List<Snapshot> snapshots = catalog.recoveryTables().snapshots();
+    Layout layout = Layout.of(firstShards());
+    for (Snapshot snapshot : snapshots) {
+      int half = snapshot.range().modulus() / 2;
+      layout =
+          half < firstShards()
+              ? layout
+              : layout.atLeast(snapshot.range().number() % half + half + 1);
+    }
+    List<ShardRecovery> offers = new ArrayList<>();
+    for (int shard = 0; shard < layout.count(); shard++) {
+      offers.add(
+          ShardRecovery.newBuilder()
+              .setSource(Source.DATABASES)
+              .setPointMillis(catalog.shard(shard).map(ArchivedShard::archivedAtMillis).orElse(0L))
+              .setSnapshotMillis(
+                  newest(snapshots, layout.range(shard)).map(Snapshot::takenAtMillis).orElse(0L))
+              .build());
+    }
+    return offers;
+  }
+
+  /** Returns the newest snapshot that contains a range. It may be from before a split. */
+  private static Optional<Snapshot> newest(List<Snapshot> snapshots, HashRange range) {
+    return snapshots.stream()
+        .filter(
+            snapshot ->
+                snapshot.range().modulus() <= range.modulus()
+                    && range.number() % snapshot.range().modulus() == snapshot.range().number())
+        .max(Comparator.comparingLong(Snapshot::takenAtMillis));
+  }
+
+  void stage(RecoveryPlan plan, HashRange range, StagedReplica replica) throws IOException {
+    Snapshot snapshot =
+        newest(catalog.recoveryTables().snapshots(), range)
+            .orElse(new Snapshot(range, 0, List.of()));
+    // Downloaded first, because in a drill the running cluster soon replaces the snapshot.
+    Path file = replica.scratchFile();
+    try (OutputStream out = Files.newOutputStream(file)) {
+      for (String hash : snapshot.pages()) {
+        LogMetadataPage.parseFrom(catalog.recoveryTables().page(snapshot.range(), hash))
+            .writeDelimitedTo(out);
+      }
+    }
+    try (InputStream in = Files.newInputStream(file)) {
+      LogMetadataPage header = header(LogMetadataPage.parseDelimitedFrom(in), range);
+      long pointMillis =
+          Math.max(snapshot.takenAtMillis(), plan.getShards(range.number()).getPointMillis());
+      replica.write(rules -> rules.loadHeader(header, pointMillis));
+      adoptSubjects(Incarnation.ofRecovery(plan.getTimeMillis()), range, replica);
+      for (int i = 1; i < snapshot.pages().size(); i++) {
+        LogMetadataPage page = LogMetadataPage.parseDelimitedFrom(in);
+        replica.write(rules -> rules.loadRows(page, range));
+      }
+    }
+    while (!replica.view().searchingGroups().isEmpty()) {
+      replica.apply(new Command.Expire(1)); // continues the groups' search for work
+    }
+  }
+
+  /** Completes a snapshot's first page with what the catalog of release 1.1 knows. */
+  private LogMetadataPage header(@Nullable LogMetadataPage saved, HashRange range) {
+    LogMetadataPage.Builder header =
+        saved != null
+            ? saved.toBuilder()
+            : LogMetadataPage.newBuilder()
+                .setClusterMap(ClusterMapCodec.encode(firstMap.withArchiveId(catalog.archiveId())));
+    long incarnation =
+        catalog.shard(range.number() % firstShards()).map(ArchivedShard::incarnation).orElse(0L);
+    long floor = new ArchiveState(new Incarnation(incarnation, 0), true).idFloor();
+    header
+        .getRetentionBuilder()
+        .setRestoreFloor(Math.max(floor, header.getRetention().getRestoreFloor()));
+    return header.build();
+  }
+
+  private void adoptSubjects(Incarnation incarnation, HashRange range, StagedReplica replica) {
+    List<ArchivedSubject> page;
+    String after = "";
+    do {
+      page = catalog.subjects(range.number() % firstShards(), after, PAGE_SUBJECTS);
+      List<ArchivedSubject> own =
+          page.stream().filter(row -> range.contains(row.subject())).toList();
+      Map<Subject, List<ReservedRange>> reserved =
+          catalog.reserved(own.stream().map(ArchivedSubject::subject).toList());
+      replica.apply(
+          new Command.AdoptSubjects(
+              incarnation,
+              own.stream()
+                  .map(row -> adopted(row, reserved.getOrDefault(row.subject(), List.of())))
+                  .toList()));
+      after = page.isEmpty() ? after : page.get(page.size() - 1).subject().name();
+    } while (page.size() == PAGE_SUBJECTS);
+    replica.apply(new Command.OpenArchive(incarnation.number()));
+  }
+
+  /** Returns a subject whose unarchived IDs count as reserved. */
+  private static Command.AdoptedSubject adopted(ArchivedSubject row, List<ReservedRange> archived) {
+    List<ReservedRange> reserved = new ArrayList<>();
+    for (ReservedRange run : archived) {
+      if (run.fromId() <= row.archivedId()) { // in a drill, the runs may be newer than the row
+        reserved.add(
+            new ReservedRange(row.subject(), run.fromId(), Math.min(run.toId(), row.archivedId())));
+      }
+    }
+    if (row.lastId() > row.archivedId()) {
+      reserved.add(new ReservedRange(row.subject(), row.archivedId() + 1, row.lastId()));
+    }
+    return new Command.AdoptedSubject(
+        new ArchivedSubject(
+            row.subject(),
+            row.lastId(),
+            row.lastId(),
+            row.archivedMessageId(),
+            row.archivedChecksum(),
+            row.messages(),
+            row.bytes(),
+            row.firstId(),
+            row.createdAtMillis(),
+            row.settings()),
+        reserved,
+        false);
+  }
+
+  private int firstShards() {
+    return firstMap.placements().size();
+  }
+}

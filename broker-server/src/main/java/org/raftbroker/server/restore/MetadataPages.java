@@ -1,0 +1,158 @@
+package org.raftbroker.server.restore;
+
+import com.google.protobuf.ByteString;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.raftbroker.group.Cursor;
+import org.raftbroker.group.Group;
+import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.StoredMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.log.LogDeadLetter;
+import org.raftbroker.proto.log.LogMetadataPage;
+import org.raftbroker.proto.log.LogMetadataPage.Row;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+
+/**
+ * Reads a shard's metadata while the shard changes. Page boundaries depend on the rows' keys, so
+ * most pages stay the same from one snapshot to the next (content-defined chunking).
+ *
+ * <p>Dead letters are read after the cursors that have passed them, and resent letters after the
+ * dead letters that they were. A job that moves meanwhile is therefore seen twice instead of never.
+ */
+final class MetadataPages {
+  private static final int READ_ROWS = 1_000;
+  private static final int AVERAGE_PAGE_ROWS = 1_024;
+  private static final int MAX_PAGE_BYTES = 1 << 20;
+
+  private final ShardReader reader;
+  private final Consumer<LogMetadataPage> pages;
+  private final Map<String, Group> groups = new TreeMap<>();
+  private final LogMetadataPage.Builder page = LogMetadataPage.newBuilder();
+  private int pageBytes;
+
+  private MetadataPages(ShardReader reader, Consumer<LogMetadataPage> pages) {
+    this.reader = reader;
+    this.pages = pages;
+    reader.groups("", Group.MAX_COUNT).forEach(group -> groups.put(group.name(), group));
+  }
+
+  /** Passes all pages to a consumer, the header first. Blocks. */
+  static void read(ShardReader reader, Consumer<LogMetadataPage> pages) {
+    new MetadataPages(reader, pages).readAll();
+  }
+
+  private void readAll() {
+    pages.accept(
+        LogMetadataPage.newBuilder()
+            .setRetention(reader.retention().toProto())
+            .setClusterMap(ByteString.copyFrom(reader.clusterMap().content()))
+            .addAllGroups(groups.values().stream().map(Group::toProto).toList())
+            .build());
+    forEachSubject(this::addCursor);
+    groups.values().forEach(this::addDeadLetters);
+    forEachSubject(this::addResent);
+    flush();
+  }
+
+  private void forEachSubject(BiConsumer<Group, Subject> action) {
+    for (String prefix :
+        SubjectPattern.separate(
+            groups.values().stream().flatMap(group -> group.prefixes().stream()))) {
+      List<KnownSubject> subjects = reader.subjects(prefix, "", READ_ROWS);
+      while (!subjects.isEmpty()) {
+        for (KnownSubject known : subjects) {
+          reader.groupsOf(known.subject()).stream()
+              .flatMap(current -> Stream.ofNullable(groups.get(current.name())))
+              .forEach(group -> action.accept(group, known.subject()));
+        }
+        subjects =
+            reader.subjects(prefix, subjects.get(subjects.size() - 1).subject().name(), READ_ROWS);
+      }
+    }
+  }
+
+  private void addCursor(Group group, Subject subject) {
+    Cursor cursor = reader.cursor(group, subject);
+    cursor.clearResent();
+    if (!cursor.isEmpty()) {
+      add(
+          Row.newBuilder()
+              .setGroup(group.name())
+              .setSubject(subject.name())
+              .setCursor(ByteString.copyFrom(cursor.encode()))
+              .build());
+    }
+  }
+
+  private void addDeadLetters(Group group) {
+    List<LogDeadLetter> letters = reader.deadLetters(group, "", 0, READ_ROWS);
+    while (!letters.isEmpty()) {
+      for (LogDeadLetter listed : letters) {
+        LogDeadLetter letter =
+            reader.deadLetter(group, Subject.accepted(listed.getSubject()), listed.getId());
+        if (letter != null) {
+          add(group, letter);
+        }
+      }
+      LogDeadLetter last = letters.get(letters.size() - 1);
+      letters = reader.deadLetters(group, last.getSubject(), last.getId(), READ_ROWS);
+    }
+  }
+
+  /** Saves unsettled resent letters as dead letters, because the catalog may lack their IDs. */
+  private void addResent(Group group, Subject subject) {
+    long lastId = reader.cursor(group, subject).head(0);
+    StoredMessage resent = lastId == 0 ? null : reader.resent(group, subject, 1, lastId);
+    while (resent != null) {
+      MessageResponse message = MessageFrame.decode(resent.frame());
+      long timeMillis = MessageFrame.publishedAtMillis(resent.frame());
+      add(
+          group,
+          LogDeadLetter.newBuilder()
+              .setSubject(subject.name())
+              .setId(resent.id())
+              .setReason("resent, but not settled before a recovery")
+              .setPublishedAtMillis(timeMillis)
+              .setDeadLetteredAtMillis(timeMillis)
+              .setBody(message.getBody())
+              .putAllHeaders(message.getHeadersMap())
+              .build());
+      resent = reader.resent(group, subject, resent.id() + 1, lastId);
+    }
+  }
+
+  private void add(Group group, LogDeadLetter letter) {
+    add(
+        Row.newBuilder()
+            .setGroup(group.name())
+            .setSubject(letter.getSubject())
+            .setDeadLetter(letter)
+            .build());
+  }
+
+  private void add(Row row) {
+    page.addRows(row);
+    pageBytes += row.getSerializedSize();
+    if (pageBytes >= MAX_PAGE_BYTES
+        || Objects.hash(row.getGroup(), row.getSubject(), row.getDeadLetter().getId())
+                % AVERAGE_PAGE_ROWS
+            == 0) {
+      flush();
+    }
+  }
+
+  private void flush() {
+    pages.accept(page.build());
+    page.clear();
+    pageBytes = 0;
+  }
+}

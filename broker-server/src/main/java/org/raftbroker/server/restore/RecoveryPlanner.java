@@ -1,0 +1,170 @@
+package org.raftbroker.server.restore;
+
+import java.io.IOException;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.raftbroker.proto.cluster.DiskReport;
+import org.raftbroker.proto.cluster.DiskReport.Replica;
+import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.proto.cluster.ShardRecovery;
+import org.raftbroker.proto.cluster.ShardRecovery.Source;
+import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.placement.ClusterMapCodec;
+import org.raftbroker.raft.placement.Placement;
+import org.raftbroker.storage.ArchiveState;
+
+/**
+ * Chooses the best source for each shard: a surviving quorum, or else the copy with the latest
+ * recovery point. Pure.
+ *
+ * @param stored what each configured source offers, indexed by shard
+ */
+record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRecovery>> stored) {
+  /** A surviving replica lacks only what was not replicated to it. */
+  private static final long REPLICA_SKIP = 10_000_000;
+
+  /**
+   * Twice the IDs that may be unarchived. It also covers several recoveries from replicas, which a
+   * backup target does not learn of. Int32 IDs last for 21 such recoveries.
+   */
+  private static final long STORED_SKIP = 2 * ArchiveState.MAX_BACKLOG_IDS;
+
+  /** The databases lack the messages that Cassandra had not fsynced at their recovery point. */
+  private static final long DATABASE_LAG_MILLIS = 60_000;
+
+  private static final Comparator<ShardRecovery> BY_RECENCY =
+      Comparator.comparingLong(
+          copy ->
+              copy.getPointMillis()
+                  - (copy.getSource() == Source.DATABASES ? DATABASE_LAG_MILLIS : 0));
+
+  /** Plans a cluster of empty nodes, which has the shards of its most recent source. */
+  RecoveryPlan forEmptyNodes(ClusterMap firstMap) {
+    int shards =
+        Collections.max(
+                stored,
+                Comparator.comparing(source -> Collections.max(source, BY_RECENCY), BY_RECENCY))
+            .size();
+    ClusterMap empty = ClusterMap.of(firstMap.replicas(), shards, firstMap.members().values());
+    RecoveryPlan.Builder plan =
+        newPlan().addAllMembers(ClusterMapCodec.toProto(empty).getMembersList());
+    for (List<String> placement : Placement.of(empty)) {
+      ShardRecovery best =
+          storedCopies(plan.getShardsCount(), shards).max(BY_RECENCY).orElseThrow();
+      // The databases may change while they are read, so one node reads and the others replicate.
+      plan.addShards(
+          withSkip(best)
+              .addAllMembers(
+                  best.getSource() == Source.BACKUP ? placement : placement.subList(0, 1)));
+    }
+    return plan.build();
+  }
+
+  /**
+   * Plans a cluster of the surviving nodes.
+   *
+   * @param survivors the first one restores the shards that have no replica
+   * @throws IOException if a shard has no source, or if no shard needs a recovery
+   */
+  RecoveryPlan forSurvivors(List<DiskReport> survivors, String newClusterId) throws IOException {
+    RecoveryPlan.Builder plan =
+        newPlan().setClusterId(newClusterId).setPreviousClusterId(survivors.get(0).getClusterId());
+    survivors.forEach(survivor -> plan.addMembers(survivor.getMember()));
+    int shards = survivors.stream().mapToInt(DiskReport::getShards).max().orElseThrow();
+    for (int shard = 0; shard < shards; shard++) {
+      plan.addShards(choose(shard, shards, survivors));
+    }
+    if (plan.getShardsList().stream().allMatch(shard -> shard.getSource() == Source.QUORUM)) {
+      throw new IOException(
+          "every shard has a quorum, so nothing needs a recovery; start the lost nodes with empty directories");
+    }
+    return plan.build();
+  }
+
+  private ShardRecovery.Builder choose(int shard, int shards, List<DiskReport> survivors)
+      throws IOException {
+    Map<String, Replica> replicas = new TreeMap<>();
+    for (DiskReport survivor : survivors) {
+      survivor.getReplicasList().stream()
+          .filter(replica -> replica.getShard() == shard)
+          .forEach(replica -> replicas.put(survivor.getMember().getId(), replica));
+    }
+    // As in a Raft election, the last term decides before the length of the log.
+    Optional<Map.Entry<String, Replica>> newest =
+        replicas.entrySet().stream()
+            .max(
+                Map.Entry.comparingByValue(
+                    Comparator.comparingLong(Replica::getTerm)
+                        .thenComparingLong(Replica::getIndex)));
+    // A single node always skips IDs, because its disk may be an older copy.
+    if (survivors.size() > 1
+        && newest.isPresent()
+        && hasQuorum(newest.get().getValue(), replicas.keySet())) {
+      return ShardRecovery.newBuilder()
+          .setSource(Source.QUORUM)
+          .addAllMembers(
+              newest.get().getValue().getVotersList().stream()
+                  .filter(replicas::containsKey)
+                  .toList());
+    }
+    Optional<ShardRecovery> local =
+        newest.map(
+            replica ->
+                ShardRecovery.newBuilder()
+                    .setSource(Source.REPLICA)
+                    .addMembers(replica.getKey())
+                    .setPointMillis(replica.getValue().getTimeMillis())
+                    .build());
+    Stream<ShardRecovery> remote =
+        storedCopies(shard, shards)
+            .filter(copy -> local.isEmpty() || local.get().getPointMillis() > 0) // of unknown age
+            .map(copy -> copy.toBuilder().addMembers(survivors.get(0).getMember().getId()).build());
+    return withSkip(
+        Stream.concat(local.stream(), remote)
+            .max(BY_RECENCY)
+            .orElseThrow(
+                () ->
+                    new IOException(
+                        "no responding node has a complete replica of shard %s; start the nodes that have one, or set restore.from or restore.fromDatabases to a source that has this shard"
+                            .formatted(shard))));
+  }
+
+  private static boolean hasQuorum(Replica newest, Set<String> holders) {
+    return isMajority(newest.getVotersList(), holders)
+        && (newest.getFormerVotersCount() == 0
+            || isMajority(newest.getFormerVotersList(), holders));
+  }
+
+  private static boolean isMajority(List<String> voters, Set<String> holders) {
+    return 2 * voters.stream().filter(holders::contains).count() > voters.size();
+  }
+
+  /** Leaves out sources with further splits, whose copies may lack some of the shard's subjects. */
+  private Stream<ShardRecovery> storedCopies(int shard, int shards) {
+    return stored.stream()
+        .filter(source -> shard < source.size() && source.size() <= shards)
+        .map(source -> source.get(shard));
+  }
+
+  private ShardRecovery.Builder withSkip(ShardRecovery copy) {
+    return copy.toBuilder()
+        .setMinSkippedIds(
+            config
+                .skipIds()
+                .orElse(copy.getSource() == Source.REPLICA ? REPLICA_SKIP : STORED_SKIP));
+  }
+
+  private RecoveryPlan.Builder newPlan() {
+    return RecoveryPlan.newBuilder()
+        .setTimeMillis(timeMillis)
+        .setSettings(config.summary())
+        .setDrill(config.drill())
+        .setFixedSkip(config.skipIds().isPresent());
+  }
+}

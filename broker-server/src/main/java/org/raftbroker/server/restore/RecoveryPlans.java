@@ -1,0 +1,122 @@
+package org.raftbroker.server.restore;
+
+import com.google.protobuf.TextFormat;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.raftbroker.message.Layout;
+import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.proto.cluster.ShardRecovery;
+import org.raftbroker.proto.cluster.ShardRecovery.Source;
+import org.raftbroker.raft.placement.ClusterMap;
+import org.raftbroker.raft.placement.ClusterMapCodec;
+
+/** Encodes and explains recovery plans, and derives the recovered cluster's map. Pure. */
+public final class RecoveryPlans {
+  private RecoveryPlans() {}
+
+  public static String encode(RecoveryPlan plan) {
+    return TextFormat.shortDebugString(plan);
+  }
+
+  /** Decodes a plan; empty for other text, such as the restore point of release 1.1. */
+  public static Optional<RecoveryPlan> decode(String text) {
+    try {
+      return Optional.of(TextFormat.parse(text, RecoveryPlan.class))
+          .filter(plan -> plan.getShardsCount() > 0);
+    } catch (TextFormat.ParseException notAPlan) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Returns the map of the recovered cluster, with the members that start with each shard.
+   *
+   * @param layout may have more shards than the plan, if a recovered log contains splits
+   */
+  public static ClusterMap clusterMap(RecoveryPlan plan, Layout layout, int replicas) {
+    var members =
+        org.raftbroker.proto.cluster.ClusterMap.newBuilder()
+            .addAllMembers(plan.getMembersList())
+            .build();
+    long backupMillis =
+        plan.getShardsList().stream()
+            .filter(shard -> shard.getSource() == Source.BACKUP)
+            .mapToLong(ShardRecovery::getPointMillis)
+            .max()
+            .orElse(0);
+    return ClusterMap.of(
+            replicas, layout.first(), ClusterMapCodec.fromProto(members).members().values())
+        .withShards(layout)
+        .withPlacements(
+            IntStream.range(0, layout.count())
+                .<List<String>>mapToObj(shard -> sourceOf(plan, layout, shard).getMembersList())
+                .toList())
+        .withId(plan.getClusterId())
+        .withBackupMillis(backupMillis);
+  }
+
+  /** Returns the plan for a shard, or for the shard that it was split from. */
+  static ShardRecovery sourceOf(RecoveryPlan plan, Layout layout, int shard) {
+    return shard < plan.getShardsCount()
+        ? plan.getShards(shard)
+        : sourceOf(plan, layout, layout.parentOf(shard).number());
+  }
+
+  /** Explains each shard's source, recovery point, losses and skipped IDs. */
+  public static String describe(RecoveryPlan plan) {
+    return IntStream.range(0, plan.getShardsCount())
+        .mapToObj(shard -> "shard " + shard + "\n" + describe(plan, shard).indent(2))
+        .collect(Collectors.joining());
+  }
+
+  private static String describe(RecoveryPlan plan, int number) {
+    ShardRecovery shard = plan.getShards(number);
+    if (shard.getSource() == Source.QUORUM) {
+      return "source: " + source(shard) + "\nlost: nothing";
+    }
+    return "source: %s\nrecovery point: %s\nlost: %s\nIDs: %s"
+        .formatted(
+            source(shard),
+            shard.getPointMillis() == 0 ? "unknown" : Instant.ofEpochMilli(shard.getPointMillis()),
+            losses(
+                shard,
+                number == 0
+                    ? "settlements, dead letters, groups, retention policies, keys and permissions"
+                    : "settlements and dead letters"),
+            idRule(plan, shard));
+  }
+
+  static String source(ShardRecovery shard) {
+    return switch (shard.getSource()) {
+      case QUORUM -> "its quorum on " + String.join(", ", shard.getMembersList());
+      case REPLICA -> "the replica on " + shard.getMembers(0);
+      case BACKUP -> "backup " + Instant.ofEpochMilli(shard.getSnapshotMillis());
+      case DATABASES -> "Cassandra and PostgreSQL";
+      case UNRECOGNIZED ->
+          throw new IllegalStateException("a newer version made the recovery plan");
+    };
+  }
+
+  private static String losses(ShardRecovery shard, String metadata) {
+    if (shard.getSource() != Source.DATABASES) {
+      return "later messages, " + metadata;
+    }
+    return "messages that were not archived by then; idempotency keys; "
+        + (shard.getSnapshotMillis() == 0
+            ? "all " + metadata
+            : metadata + " after " + Instant.ofEpochMilli(shard.getSnapshotMillis()));
+  }
+
+  static String idRule(RecoveryPlan plan, ShardRecovery shard) {
+    return String.format(
+        Locale.ROOT,
+        "each subject skips %,d IDs%s%s; this assumes that it has not used more since the recovery point (restore.skipIds)",
+        shard.getMinSkippedIds(),
+        shard.getEarlierSkippedIds() > 0 ? " beyond those of earlier recoveries" : "",
+        plan.getFixedSkip() ? "" : ", or twice what its earlier rate suggests if that is more");
+  }
+}
