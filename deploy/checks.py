@@ -599,7 +599,7 @@ def least_privilege():
     """Backups run without the nodes' key, and external access needs a list of networks."""
     manifests = chart(example("backup file"))
     yield from schemas(manifests)
-    for volume in manifests.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]["volumes"]:
+    for volume in manifests.one("CronJob", "broker-backup")["spec"]["jobTemplate"]["spec"]["template"]["spec"]["volumes"]:
         for source in volume.get("projected", {}).get("sources", [volume]):
             if "secret" in source and [item["key"] for item in source["secret"].get("items", [])] != ["ca.crt"]:
                 yield f"the backup's volume {volume['name']} has more of a Secret than ca.crt"

@@ -81,6 +81,10 @@ backup:
   keep: 7d
   # Most bytes of files to copy in a second.
   rate: 32MiB
+  # When to read all backups and compare their checksums. Empty: never. With follow, a claim must be ReadWriteMany for this.
+  verifySchedule: "47 3 * * *"
+  # A scheduled backup or verification fails after this time, so that it cannot block the next one.
+  deadlineSeconds: 21600
 
 # For the Prometheus operator: a PodMonitor, the alerts, and dashboards for Grafana's sidecar. Needs the Secret broker-metrics.
 monitoring:

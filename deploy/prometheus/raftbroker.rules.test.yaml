@@ -443,6 +443,35 @@ tests:
               description: "Afterwards, neither clients nor other nodes can connect to it."
               runbook: "docs/operations.md#a-certificate-expires"
       - {alertname: RaftBrokerCertificateExpiring, eval_time: 15m, exp_alerts: []}
+  - name: "RaftBrokerNoBackup: after a day without a first backup"
+    interval: 1m
+    input_series:
+      - {series: 'broker_backup_timestamp_seconds{job="raftbroker", instance="n1:1"}', values: '0x1600 96000x60'}
+    alert_rule_test:
+      - {alertname: RaftBrokerNoBackup, eval_time: 25h, exp_alerts: []}
+      - alertname: RaftBrokerNoBackup
+        eval_time: 26h30m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker}
+            exp_annotations:
+              summary: No backup of raftbroker has ever succeeded
+              description: A mistaken purge cannot be undone.
+              runbook: docs/operations.md#the-backup-is-old
+      - {alertname: RaftBrokerNoBackup, eval_time: 27h, exp_alerts: []}
+  - name: "RaftBrokerInt32IdsRunningOut: after the first warning"
+    interval: 1m
+    input_series:
+      - {series: 'broker_int32_limit_warnings_total{job="raftbroker", instance="n1:1"}', values: '0x10 1x10'}
+    alert_rule_test:
+      - {alertname: RaftBrokerInt32IdsRunningOut, eval_time: 9m, exp_alerts: []}
+      - alertname: RaftBrokerInt32IdsRunningOut
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker}
+            exp_annotations:
+              summary: A subject of raftbroker has used three quarters of the int32 IDs
+              description: Clients of the original contract receive wrong IDs beyond 2,147,483,647.
+              runbook: docs/operations.md#int32-ids-are-running-out
   - name: "RaftBrokerBackupOld: until the next backup, and not without any"
     interval: 1m
     input_series:

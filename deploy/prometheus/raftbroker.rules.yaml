@@ -205,6 +205,23 @@ groups:
           summary: The latest backup of {{ $labels.job }} is older than a day
           description: The loss of all disks would lose everything since then.
           runbook: docs/operations.md#the-backup-is-old
+      - alert: RaftBrokerNoBackup
+        expr: max by (job) (broker_backup_timestamp_seconds) == 0
+        for: 26h
+        labels:
+          severity: ticket
+        annotations:
+          summary: No backup of {{ $labels.job }} has ever succeeded
+          description: A mistaken purge cannot be undone.
+          runbook: docs/operations.md#the-backup-is-old
+      - alert: RaftBrokerInt32IdsRunningOut
+        expr: max by (job) (increase(broker_int32_limit_warnings_total[1d])) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: A subject of {{ $labels.job }} has used three quarters of the int32 IDs
+          description: Clients of the original contract receive wrong IDs beyond 2,147,483,647.
+          runbook: docs/operations.md#int32-ids-are-running-out
       - alert: RaftBrokerVersionSkew
         expr: count by (job) (count by (job, version) (broker_build_info)) > 1
         for: 2h

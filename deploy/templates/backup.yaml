@@ -3,7 +3,7 @@ metadata:
   labels:
     app.kubernetes.io/name: raftbroker-backup
 spec:
-  restartPolicy: {{ ternary "Always" "Never" .Values.backup.follow }}
+  restartPolicy: {{ ternary "Always" "Never" (and .Values.backup.follow (not .verify)) }}
   serviceAccountName: broker
   automountServiceAccountToken: false
   enableServiceLinks: false
@@ -18,12 +18,17 @@ spec:
         - --tls-ca=/etc/raftbroker-client/ca.crt
         - --token-file=/etc/raftbroker-client/token
         - backup
+        {{- if .verify }}
+        - verify
+        - {{ quote .Values.backup.target }}
+        {{- else }}
         - create
         - {{ quote .Values.backup.target }}
         - --keep={{ .Values.backup.keep }}
         - --rate={{ .Values.backup.rate }}
         {{- if .Values.backup.follow }}
         - --follow
+        {{- end }}
         {{- end }}
       envFrom:
         - secretRef: {name: broker-backup, optional: true}
@@ -84,7 +89,26 @@ spec:
     spec:
       # Each attempt continues where the last one stopped.
       backoffLimit: 3
+      activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
       template:
         {{- include "raftbroker.backupPod" . | nindent 8 }}
+{{- end }}
+{{- if .Values.backup.verifySchedule }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: broker-backup-verify
+  labels:
+    {{- include "raftbroker.labels" . | nindent 4 }}
+spec:
+  schedule: {{ quote .Values.backup.verifySchedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
+      template:
+        {{- include "raftbroker.backupPod" (merge (dict "verify" true) .) | nindent 8 }}
 {{- end }}
 {{- end }}

@@ -207,7 +207,7 @@ spec:
             # For the native code of RocksDB and Netty.
             - {name: tmp, mountPath: /tmp}
             {{- if and $restores .Values.backup.claim }}
-            - {name: backups, mountPath: /backups, readOnly: true}
+            - {name: backups, mountPath: /backups}
             {{- end }}
       volumes:
         {{- if and $restores .Values.backup.claim }}

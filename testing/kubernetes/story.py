@@ -321,6 +321,8 @@ def backup_and_restore(installation):
     installation.apply(before + PAGE["backup file"])
     shell("kubectl -n raftbroker create job first --from cronjob/broker-backup")
     shell("kubectl -n raftbroker wait job/first --for condition=Complete --timeout 4m")
+    shell("kubectl -n raftbroker create job verified --from cronjob/broker-backup-verify")
+    shell("kubectl -n raftbroker wait job/verified --for condition=Complete --timeout 4m")
     installation.apply(before + PAGE["backup file"] + "  follow: true\n")
     follower = "kubectl -n raftbroker exec deployment/broker-backup -- brokerctl --output json backup list s3://acme-backups/broker"
     wait_until("the follower has made a backup", lambda: len(shell(follower).splitlines()) == 2)
@@ -333,7 +335,7 @@ def backup_and_restore(installation):
     installation.apply(before + PAGE["restore setting"])
     await_nodes(3)
     require(brokerctl(f"fetch greetings {followed}").strip() == "followed", "the last message is lost")
-    require(int(brokerctl("publish greetings again")) > 10**15, "ids have not jumped")
+    require(10**8 < int(brokerctl("publish greetings again")) < 2**31, "IDs have not skipped ahead within int32")
     installation.apply(before)
     await_nodes(3)
 

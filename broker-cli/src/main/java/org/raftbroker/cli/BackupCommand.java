@@ -4,7 +4,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.Backup;
@@ -131,7 +134,7 @@ final class BackupCommand {
 
   private void prune(Repository repository, Plan plan) throws IOException {
     if (plan.keep != null) {
-      printDeleted(repository.prune(plan.keep, Instant.now()));
+      deleteOld(repository, plan.keep);
     }
   }
 
@@ -235,23 +238,43 @@ final class BackupCommand {
         "Ends with 1 if one is missing or altered."
       })
   int verify(@Mixin Target target) throws IOException {
-    boolean isWhole = true;
     try (Repository repository = target.open()) {
-      Verifier verifier = new Verifier(repository);
-      for (Instant time : repository.requireTimes()) {
-        List<String> damage = verifier.damage(time);
-        isWhole &= damage.isEmpty();
-        parent.print(
-            time + (damage.isEmpty() ? " ok" : " DAMAGED\n  " + String.join("\n  ", damage)),
-            Json.object("time", time.toString(), "damage", damage));
-        parent.terminal.flush();
+      NavigableSet<Instant> times = repository.requireTimes();
+      boolean isWritable = repository.leases().acquire(UUID.randomUUID().toString());
+      try {
+        Verifier verifier = new Verifier(repository);
+        Set<Instant> withoutManifest = repository.timesWithoutManifest();
+        times.addAll(withoutManifest);
+        boolean isWhole = true;
+        for (Instant time : times) {
+          List<String> damage = verifier.damage(time);
+          // Without a lease, the backup may have been pruned meanwhile.
+          if (damage.isEmpty()
+              || withoutManifest.contains(time)
+              || repository.times().contains(time)) {
+            isWhole &= damage.isEmpty();
+            printVerified(time, damage);
+          }
+        }
+        if (!isWhole && isWritable) {
+          verifier.markDamagedParts();
+          parent.terminal.note("create a backup now; it will not share the damaged files");
+        } else if (!isWhole) {
+          parent.terminal.note(
+              "delete the altered files, because later backups would share them; then create a backup");
+        }
+        return isWhole ? ExitCode.OK : ExitCode.REFUSED;
+      } finally {
+        repository.leases().release();
       }
     }
-    if (!isWhole) {
-      parent.terminal.note(
-          "delete the altered files, because later backups would share them; then create a backup");
-    }
-    return isWhole ? ExitCode.OK : ExitCode.REFUSED;
+  }
+
+  private void printVerified(Instant time, List<String> damage) {
+    parent.print(
+        time + (damage.isEmpty() ? " ok" : " DAMAGED\n  " + String.join("\n  ", damage)),
+        Json.object("time", time.toString(), "damage", damage));
+    parent.terminal.flush();
   }
 
   @Command(description = "Deletes old backups, and the files that only they have.")
@@ -261,13 +284,20 @@ final class BackupCommand {
           Duration keep)
       throws IOException {
     try (Repository repository = target.open()) {
-      printDeleted(repository.prune(keep, Instant.now()));
+      deleteOld(repository, keep);
     }
   }
 
-  private void printDeleted(List<Instant> times) {
-    times.forEach(
-        time -> parent.print("deleted backup " + time, Json.object("deleted", time.toString())));
+  private void deleteOld(Repository repository, Duration keep) throws IOException {
+    if (repository.leases().isAnyHeld()) {
+      parent.terminal.note(
+          "not pruning: a verification is running, or a restore has read the target within the last hour");
+    }
+    repository
+        .prune(keep, Instant.now())
+        .forEach(
+            time ->
+                parent.print("deleted backup " + time, Json.object("deleted", time.toString())));
     parent.terminal.flush();
   }
 }

@@ -275,6 +275,12 @@ public final class ReplicatedShard implements Shard {
     return replica.serves() && log.leaderlessMillis() <= shared.leaderlessPatienceMillis();
   }
 
+  /** Returns whether this node is in contact with no leader of the shard. Touches no disk. */
+  public boolean isLeaderless() {
+    return log.leaderId() == null
+        && (replica.serves() || leaders.knownLeader() == null || !reachesLeader());
+  }
+
   /** Returns whether the leader answers this node's probes within {@link Shared#stallMillis}. */
   public boolean reachesLeader() {
     return leaders.leads() || leaders.silentMillis() < shared.stallMillis();

@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -13,6 +14,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.engine.queue.Groups;
@@ -91,6 +93,9 @@ public final class BrokerNode {
   private static final Duration READINESS_PERIOD = Duration.ofMillis(500);
   private static final Duration HURRIED_PERIOD = Duration.ofMillis(20);
 
+  /** How long a node that serves its first shard waits for the other shards' leaders. */
+  private static final Duration LEADER_WAIT = Duration.ofSeconds(30);
+
   private static final Set<ReplicaStatus.Role> VOTING =
       Set.of(ReplicaStatus.Role.LEADER, ReplicaStatus.Role.FOLLOWER, ReplicaStatus.Role.CANDIDATE);
 
@@ -126,10 +131,12 @@ public final class BrokerNode {
   /** Has a thread for each regular check, because they may wait for disks and other nodes. */
   private final Scheduler upkeep = scheduler.fork("upkeep", 11);
 
+  private final Int32Limit int32Limit = new Int32Limit();
   private final CatchUp catchUp;
   private final WarmUp warmUp;
   private volatile boolean started;
   private volatile boolean wasReady;
+  private volatile long servedNothingNanos = System.nanoTime();
   private volatile boolean stopping;
 
   /**
@@ -221,7 +228,7 @@ public final class BrokerNode {
     groups = new Groups(leaders, clock);
     retention = new RetentionPolicies(self.id(), ratis.shards(), leaders::ask, scheduler);
     sweepers = new Sweepers(ratis.shards(), clock, scheduler);
-    applied = ApplyListener.all(delivery, dispatchers, matches, sweepers);
+    applied = ApplyListener.all(delivery, dispatchers, matches, sweepers, int32Limit);
     controlPlane =
         new ControlPlane(
             config,
@@ -324,6 +331,7 @@ public final class BrokerNode {
     metrics.watchArchive(
         () -> sharedStorage == null ? List.of() : sharedStorage.shards(),
         () -> sharedStorage != null && sharedStorage.isUnderReplicated());
+    metrics.watchInt32Limit(int32Limit::approaches);
     metrics.watchClock(clock::skewMillis);
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());
@@ -383,7 +391,9 @@ public final class BrokerNode {
         config.groupCommit());
   }
 
-  /** Starts all parts. The node is ready once all shards have leaders and it has caught up. */
+  /**
+   * Starts all parts. The node is ready once it has caught up with the shards that have leaders.
+   */
   public void start() throws IOException {
     http.start();
     clock.start(upkeep);
@@ -503,20 +513,27 @@ public final class BrokerNode {
     if (wrongClock != null && !isClockReady) {
       reasons.add(wrongClock);
     }
+    List<String> ofLeaderlessShards = new ArrayList<>();
+    boolean servesAnyShard = false;
     for (ReplicatedShard shard : ratis.shards().all()) {
-      String impairment = shard.impairment(); // first, because a status may wait for the disk
-      String problem = impairment != null ? impairment : problem(shard);
-      if (problem != null) {
-        reasons.add("shard " + shard.number() + " " + problem);
-      }
+      List<String> problems = problemsOf(shard);
+      (shard.isLeaderless() ? ofLeaderlessShards : reasons).addAll(problems);
+      servesAnyShard |= problems.isEmpty();
     }
-    for (int behind : catchUp.behind()) {
-      reasons.add("shard " + behind + " is catching up after the start");
+    if (!servesAnyShard) {
+      servedNothingNanos = System.nanoTime();
+    }
+    // A shard without a quorum fails only its own subjects, and no other node serves them either.
+    if (!servesAnyShard
+        || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {
+      reasons.addAll(ofLeaderlessShards);
+      ofLeaderlessShards.clear();
     }
     if (reasons.isEmpty() && !warmUp.isOver()) {
       reasons.add(WarmUp.REASON);
     }
     boolean ready = reasons.isEmpty();
+    reasons.addAll(ofLeaderlessShards);
     if (wrongClock != null && isClockReady) {
       reasons.add(wrongClock);
     }
@@ -532,6 +549,16 @@ public final class BrokerNode {
     }
     Optional.ofNullable(controlPlane.upgradeProblem()).ifPresent(reasons::add);
     return new Readiness(ready, reasons);
+  }
+
+  private List<String> problemsOf(ReplicatedShard shard) {
+    String impairment = shard.impairment(); // first, because a status may wait for the disk
+    return Stream.of(
+            impairment != null ? impairment : problem(shard),
+            catchUp.isBehind(shard) ? "is catching up after the start" : null)
+        .filter(Objects::nonNull)
+        .map(problem -> "shard " + shard.number() + " " + problem)
+        .toList();
   }
 
   private @Nullable String problem(ReplicatedShard shard) {

@@ -1,6 +1,5 @@
 package org.raftbroker.server;
 
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
@@ -44,8 +43,7 @@ final class CatchUp {
     }
   }
 
-  /** Returns the numbers of the shards that are still behind, in rising order. */
-  List<Integer> behind() {
-    return behind.stream().map(Shard::number).sorted().toList();
+  boolean isBehind(Shard shard) {
+    return behind.contains(shard);
   }
 }

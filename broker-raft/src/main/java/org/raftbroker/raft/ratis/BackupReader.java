@@ -38,8 +38,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Reads replicas for backups, without ever holding the cluster back. A checkpoint links to files
- * that the store would delete, so it is given up when its reader is gone or the disk is short.
- * Checkpoints and the log have a thread each, so that a large copy does not delay the log.
+ * that the store would delete, so it is given up when its reader is gone or half of the disk's
+ * reserve is used. Checkpoints and the log have a thread each, so that a large copy does not delay
+ * the log.
  */
 final class BackupReader implements BackupSource, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BackupReader.class);
@@ -124,7 +125,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
 
   private Checkpoint take(RatisReplica replica, int count) throws IOException {
     RocksShardStore store = replica.reader.store();
-    if (store == null || data.disk.isLow()) {
+    if (store == null || replica.isNearlyFull()) {
       throw unavailable("this node's replica is stopped, or its disk is nearly full");
     }
     if (store.reader().retention().isDrill()) {
@@ -240,7 +241,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private void deleteUnwanted() throws IOException {
     for (Map.Entry<String, Lease> each : Map.copyOf(leases).entrySet()) {
       boolean isUnread = System.nanoTime() - each.getValue().readNanos > UNREAD_LIMIT.toNanos();
-      if ((isUnread || data.disk.isLow()) && remove(each.getKey())) {
+      if ((isUnread || each.getValue().replica.isNearlyFull()) && remove(each.getKey())) {
         log.atWarn()
             .addKeyValue("shard", each.getValue().replica.number)
             .addKeyValue("why", isUnread ? "it is not read any more" : "the disk is nearly full")

@@ -287,6 +287,13 @@ public final class BrokerMetrics
         .register(registry);
   }
 
+  /** Adds the number of changes to subjects that approach the largest int32 ID. Call once. */
+  public void watchInt32Limit(LongSupplier warnings) {
+    FunctionCounter.builder("broker.int32.limit.warnings", this, metrics -> warnings.getAsLong())
+        .description("Changes to subjects that have used three quarters of the int32 IDs")
+        .register(registry);
+  }
+
   /** Returns all metrics with their current values. Any thread. */
   public String scrape() {
     return registry.scrape(CONTENT_TYPE);

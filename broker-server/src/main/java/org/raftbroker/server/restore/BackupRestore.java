@@ -27,12 +27,22 @@ import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
 import org.raftbroker.raft.BackupSource.EncodedEntry;
 import org.raftbroker.raft.ratis.StagedShards;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Restores shards from a backup target. One thread; blocks. */
 record BackupRestore(Repository repository, Consumer<String> progress) {
+  private static final Logger log = LoggerFactory.getLogger(BackupRestore.class);
+
   /** Returns what the backups offer for each shard; {@code until} is null for the latest point. */
   List<ShardRecovery> offers(@Nullable Instant until, int firstShards) throws IOException {
     RestorePoint point = repository.point(until);
+    Instant lost = until == null ? repository.timesWithoutManifest().higher(point.until()) : null;
+    if (lost != null) {
+      throw new BackupException(
+          "the manifest of the latest backup, %s, is missing; to restore the one before it, set restore.until to %s"
+              .formatted(lost, point.until()));
+    }
     Backup backup = repository.backup(point.backup());
     if (backup.firstShards() != firstShards) {
       throw new BackupException(
@@ -51,6 +61,12 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
   /** Stages this node's shards, and follows the splits of all shards that come from the backup. */
   void stage(RecoveryPlan plan, ShardRecovery point, String selfId, StagedShards shards)
       throws IOException {
+    // Never released, because other members may not have started to read yet.
+    if (!repository.leases().acquire("restore")) {
+      log.atWarn()
+          .log(
+              "the backup target is not writable; make sure that nothing prunes it during the restore");
+    }
     Backup backup = repository.backup(Instant.ofEpochMilli(point.getSnapshotMillis()));
     List<Backup.Segment> segments = backup.logUntil(Instant.ofEpochMilli(point.getPointMillis()));
     for (int shard = 0; shard < plan.getShardsCount(); shard++) {

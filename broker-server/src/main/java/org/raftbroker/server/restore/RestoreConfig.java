@@ -16,8 +16,8 @@ import org.raftbroker.config.ConfigSection;
  * @param fromDatabases whether Cassandra and PostgreSQL are a source; default false
  * @param skipIds the number of IDs that every subject skips; by default, it depends on the source
  *     and on the subject's rate
- * @param drill whether the original cluster keeps running; the restored cluster then writes neither
- *     to the databases nor to the backup target
+ * @param drill whether the original cluster keeps running; the restored cluster then only reads the
+ *     databases, and cannot be backed up
  */
 public record RestoreConfig(
     String from,

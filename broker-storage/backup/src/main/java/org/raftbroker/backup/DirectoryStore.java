@@ -13,8 +13,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
-import java.util.SortedSet;
-import java.util.TreeSet;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,13 +88,13 @@ record DirectoryStore(Path root) implements ObjectStore {
   }
 
   @Override
-  public SortedSet<String> list(String folder) throws IOException {
-    SortedSet<String> names = new TreeSet<>();
+  public SortedMap<String, Long> sizes(String folder) throws IOException {
+    SortedMap<String, Long> sizes = new TreeMap<>();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(root.resolve(folder))) {
-      files.forEach(file -> names.add(file.getFileName().toString()));
-      return names;
+      files.forEach(file -> sizes.put(file.getFileName().toString(), file.toFile().length()));
+      return sizes;
     } catch (NoSuchFileException e) {
-      return names;
+      return sizes;
     }
   }
 

@@ -1,7 +1,9 @@
 package org.raftbroker.backup;
 
 import java.io.IOException;
+import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Named objects that never change. Names have parts, separated by slashes. Any thread; blocks. */
@@ -12,8 +14,16 @@ interface ObjectStore extends AutoCloseable {
   /** Returns an object; null if it does not exist. */
   byte @Nullable [] get(String name) throws IOException;
 
-  /** Returns the last parts of the names directly below {@code folder}, which ends with a slash. */
-  SortedSet<String> list(String folder) throws IOException;
+  /**
+   * Returns the sizes in bytes of the entries below {@code folder}, which ends with a slash, by
+   * relative name. A subfolder appears either by itself or through its objects.
+   */
+  SortedMap<String, Long> sizes(String folder) throws IOException;
+
+  /** Returns the names of {@link #sizes}. */
+  default SortedSet<String> list(String folder) throws IOException {
+    return new TreeSet<>(sizes(folder).keySet());
+  }
 
   /** Deletes an object, if it exists. */
   void delete(String name) throws IOException;

@@ -10,12 +10,14 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Set;
@@ -39,6 +41,8 @@ import org.raftbroker.proto.backup.StoredFile;
  * files/TAG.N             part N of a file of a checkpoint; backups share them
  * logs/TIME/NUMBER-UNTIL  a segment of a backup's log
  * recoveries/TIME-TOTAL   a recovery from these backups, and its total of skipped IDs
+ * damaged/TAG.N           a part that failed verification; the next backup writes it again
+ * readers/                see {@link ReaderLeases}
  * </pre>
  */
 public final class Repository implements AutoCloseable {
@@ -50,6 +54,9 @@ public final class Repository implements AutoCloseable {
   private static final String BACKUPS = "backups/";
   private static final String UNFINISHED = "unfinished/";
   private static final String FILES = "files/";
+  private static final String LOGS = "logs/";
+  private static final String DAMAGED = "damaged/";
+
   private static final String RECOVERIES = "recoveries/";
 
   /** Sorts like the time, and has no colon, which some file systems refuse. */
@@ -63,6 +70,7 @@ public final class Repository implements AutoCloseable {
 
   private final ObjectStore store;
   private final String location;
+  private final ReaderLeases leases;
 
   /** A range of a file's bytes that is one object. */
   public record Part(String name, long offset, int bytes) {
@@ -79,6 +87,7 @@ public final class Repository implements AutoCloseable {
   Repository(ObjectStore store, String location) {
     this.store = store;
     this.location = location;
+    this.leases = new ReaderLeases(store, InstantSource.system());
   }
 
   /** Opens a directory, or {@code s3://BUCKET/PREFIX}. The first backup creates a directory. */
@@ -110,7 +119,8 @@ public final class Repository implements AutoCloseable {
 
   private NavigableSet<Instant> timesIn(String folder) throws IOException {
     NavigableSet<Instant> times = new TreeSet<>();
-    for (String name : store.list(folder)) {
+    for (String path : store.list(folder)) {
+      String name = path.replaceFirst("/.*", "");
       if (name.matches(TIME_SHAPE)) {
         times.add(TIME.parse(name, Instant::from));
       }
@@ -200,16 +210,64 @@ public final class Repository implements AutoCloseable {
   public Set<String> begin(Instant time, Manifest manifest) throws IOException {
     requireHexadecimalTags(manifest);
     put(UNFINISHED + TIME.format(time), manifest.toByteString());
-    return store.list(FILES);
+    Set<String> stored = completeParts(manifest);
+    stored.removeAll(store.list(DAMAGED));
+    return stored;
+  }
+
+  /** Returns the parts of a backup that exist with the right size. */
+  private Set<String> completeParts(Manifest manifest) throws IOException {
+    Map<String, Long> sizes = store.sizes(FILES);
+    return Backup.files(manifest).stream()
+        .flatMap(file -> Part.of(file).stream())
+        .filter(part -> sizes.getOrDefault(part.name, 0L) == part.bytes + HASH_BYTES)
+        .map(Part::name)
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  /** Keeps later backups from sharing a part. */
+  void markDamaged(Part part) throws IOException {
+    put(DAMAGED + part.name, ByteString.EMPTY);
+  }
+
+  /** Removes the marks of parts that were written again or pruned. */
+  private void clearDamageMarks() throws IOException {
+    for (String part : store.list(DAMAGED)) {
+      if (intact(DAMAGED + part) != null
+          && (intact(FILES + part) != null || store.get(FILES + part) == null)) {
+        store.delete(DAMAGED + part);
+      }
+    }
+  }
+
+  /** Returns the times of the backups that have a log, but have lost their manifest. */
+  public NavigableSet<Instant> timesWithoutManifest() throws IOException {
+    // In the order in which a backup is written, so that one in progress is not reported.
+    NavigableSet<Instant> candidates = timesIn(LOGS);
+    candidates.removeAll(timesIn(UNFINISHED));
+    candidates.removeAll(times());
+    NavigableSet<Instant> lost = new TreeSet<>();
+    for (Instant time : candidates) {
+      if (log(time).stream().anyMatch(segment -> segment.number() == 0)) {
+        lost.add(time);
+      }
+    }
+    return lost;
+  }
+
+  /** Returns the leases with which readers suspend pruning. */
+  public ReaderLeases leases() {
+    return leases;
   }
 
   /** Makes a backup visible, after its parts and the first segments of its log were put. */
   public void finish(Instant time, Manifest manifest) throws IOException {
     if (!timesIn(UNFINISHED).contains(time)
-        || !store.list(FILES).containsAll(partNames(manifest))) {
+        || !completeParts(manifest).equals(partNames(manifest))) {
       throw new BackupException(
           "files of backup %s were deleted while it was written; create it again".formatted(time));
     }
+    clearDamageMarks();
     put(BACKUPS + TIME.format(time), manifest.toByteString());
     store.delete(UNFINISHED + TIME.format(time));
   }
@@ -257,11 +315,15 @@ public final class Repository implements AutoCloseable {
 
   /**
    * Deletes the backups that restore no moment from {@code earliest} on, except the newest, and the
-   * files that no other backup has. Writes nothing, so it works on a full disk.
+   * files that no other backup has. Writes nothing, so it works on a full disk. Deletes nothing
+   * while a reader holds a lease.
    *
    * @return the times of the deleted backups
    */
   public List<Instant> prune(Instant earliest) throws IOException {
+    if (leases.isAnyHeld()) {
+      return List.of();
+    }
     // In the order in which a backup is written, so that one in progress keeps its files.
     Set<String> unused = store.list(FILES);
     NavigableSet<Instant> unfinished = timesIn(UNFINISHED);
@@ -287,6 +349,9 @@ public final class Repository implements AutoCloseable {
       } else {
         unused.removeAll(partNames(Manifest.parseFrom(get(UNFINISHED + TIME.format(time)))));
       }
+    }
+    for (Instant time : timesWithoutManifest().headSet(earliest)) {
+      deleteLog(time);
     }
     for (Instant time : old) {
       deleteLog(time);
@@ -325,7 +390,7 @@ public final class Repository implements AutoCloseable {
   }
 
   private static String logOf(Instant backup) {
-    return "logs/" + TIME.format(backup) + "/";
+    return LOGS + TIME.format(backup) + "/";
   }
 
   private static String nameOf(Instant backup, Segment segment) {
@@ -342,6 +407,7 @@ public final class Repository implements AutoCloseable {
   }
 
   private ByteString get(String name) throws IOException {
+    leases.renew();
     byte[] object = store.get(name);
     if (object == null) {
       throw new BackupException.Damaged(name + " is missing in " + location);

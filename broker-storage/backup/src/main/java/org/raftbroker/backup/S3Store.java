@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Map;
-import java.util.SortedSet;
-import java.util.TreeSet;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
@@ -84,16 +84,16 @@ final class S3Store implements ObjectStore {
   }
 
   @Override
-  public SortedSet<String> list(String folder) throws IOException {
+  public SortedMap<String, Long> sizes(String folder) throws IOException {
     String start = prefix + folder;
     return call(
         () -> {
-          SortedSet<String> names = new TreeSet<>();
+          SortedMap<String, Long> sizes = new TreeMap<>();
           client
               .listObjectsV2Paginator(all -> all.bucket(bucket).prefix(start))
               .contents()
-              .forEach(object -> names.add(object.key().substring(start.length())));
-          return names;
+              .forEach(object -> sizes.put(object.key().substring(start.length()), object.size()));
+          return sizes;
         });
   }
 

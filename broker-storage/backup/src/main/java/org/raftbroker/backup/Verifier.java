@@ -61,6 +61,15 @@ public final class Verifier {
     return damage;
   }
 
+  /** Makes the next backup write the damaged parts again instead of sharing them. */
+  public void markDamagedParts() throws IOException {
+    for (Map.Entry<Part, Optional<String>> part : damageByPart.entrySet()) {
+      if (part.getValue().isPresent()) {
+        repository.markDamaged(part.getKey());
+      }
+    }
+  }
+
   private static Optional<String> damage(Read read) throws IOException {
     try {
       var unused = read.run();

@@ -11,6 +11,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -78,7 +79,60 @@ final class RepositoryTest {
     unfinished(20, 20, "a", "b");
 
     assertThat(repository.times()).containsExactly(at(10));
-    assertThat(repository.begin(at(30), manifest("b"))).containsExactly("a.0", "b.0");
+    assertThat(repository.begin(at(30), manifest("b"))).containsExactly("b.0");
+  }
+
+  /** Only names were compared, so every later backup shared a damaged part and reported success. */
+  @Test
+  void truncatedPartsAndPartsThatFailedVerificationAreWrittenAgain() throws IOException {
+    finished(10, 10, "a", "b", "c");
+    Files.write(directory.resolve("files/a.0"), Files.readAllBytes(directory.resolve("files/b.0")));
+    Verifier verifier = new Verifier(repository);
+    assertThat(verifier.damage(at(10))).hasSize(1);
+    verifier.markDamagedParts();
+    Files.write(directory.resolve("files/b.0"), new byte[0]);
+
+    assertThat(repository.begin(at(20), manifest("a", "b", "c"))).containsExactly("c.0");
+    finished(20, 20, "a", "b", "c");
+    assertThat(repository.begin(at(30), manifest("a", "b", "c"))).hasSize(3);
+  }
+
+  @Test
+  void aLostManifestIsReportedUntilItsBackupIsPruned() throws IOException {
+    finished(10, 10, "a");
+    finished(20, 20, "a");
+    unfinished(30, 30, "a");
+
+    Files.delete(directory.resolve("backups/19700101T000020.000Z"));
+
+    assertThat(repository.timesWithoutManifest()).containsExactly(at(20));
+    assertThat(repository.prune(at(25))).isEmpty();
+    assertThat(repository.timesWithoutManifest()).isEmpty();
+  }
+
+  @Test
+  void pruningWaitsForLiveReadersOnly() throws IOException {
+    finished(10, 10, "a");
+    finished(20, 20, "b");
+    assertThat(new ReaderLeases(new DirectoryStore(directory), () -> at(0)).acquire("dead"))
+        .isTrue();
+    ReaderLeases live = new ReaderLeases(new DirectoryStore(directory), InstantSource.system());
+    assertThat(live.acquire("live")).isTrue();
+
+    assertThat(repository.prune(at(20))).isEmpty();
+    live.release();
+    assertThat(repository.prune(at(20))).containsExactly(at(10));
+    assertThat(names("readers")).isEmpty();
+  }
+
+  @Test
+  void onlyRecoveriesAfterABackupRaiseItsSkippedIds() throws IOException {
+    repository.recordRecovery(at(10), 900);
+    repository.recordRecovery(at(30), 100);
+
+    assertThat(repository.skippedIdsSince(at(5))).isEqualTo(900);
+    assertThat(repository.skippedIdsSince(at(20))).isEqualTo(100);
+    assertThat(repository.skippedIdsSince(at(40))).isZero();
   }
 
   @Test

@@ -120,7 +120,7 @@ public final class PatternDelivery {
       // Another node may have learned of a split first. The shards know for certain.
       return position.getShardsCount() <= shards.layout().count()
           ? completedFuture(position)
-          : newest().thenApply(now -> requireWithin(position, now.getShardsCount()));
+          : newest().thenApply(now -> withoutUndoneSplits(position, now.getShardsCount()));
     }
     if (start instanceof Start.FromId) {
       throw new BrokerException(
@@ -138,6 +138,17 @@ public final class PatternDelivery {
         PatternPosition.newBuilder()
             .addAllShards(Collections.nCopies(shards.layout().count(), atTime))
             .build());
+  }
+
+  /** Merges the shards that a restore has undone into their parents, at the earlier time. */
+  private PatternPosition withoutUndoneSplits(PatternPosition position, int count) {
+    PatternPosition.Builder merged = position.toBuilder();
+    for (int child = position.getShardsCount() - 1; child >= count; child--) {
+      int parent = shards.layout().parentOf(child).number();
+      long timeMillis = Math.min(merged.getShards(parent).getTimeMillis(), merged.getShards(child).getTimeMillis());
+      merged.setShards(parent, Matches.toProto(JournalPosition.at(timeMillis))).removeShards(child);
+    }
+    return merged.build();
   }
 
   /** Returns the position after everything that was acknowledged before the call. */
@@ -166,12 +177,9 @@ public final class PatternDelivery {
     } catch (InvalidProtocolBufferException e) {
       position = PatternPosition.getDefaultInstance(); // refused below
     }
-    return requireWithin(position, Layout.MAX_SHARDS);
-  }
-
-  private PatternPosition requireWithin(PatternPosition position, int maxShards) {
+    
     if (position.getShardsCount() < shards.layout().first()
-        || position.getShardsCount() > maxShards
+        || position.getShardsCount() > Layout.MAX_SHARDS
         || !position.getShardsList().stream().allMatch(PatternDelivery::isValid)) {
       throw new BrokerException(
           Reason.START_INVALID,

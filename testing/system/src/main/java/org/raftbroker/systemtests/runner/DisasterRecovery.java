@@ -162,6 +162,16 @@ final class DisasterRecovery {
         testbed.brokers().all().stream().filter(n -> !lost.contains(n)).toList();
     cluster.node(survivor).start();
     Wait.until("the survivor responds", () -> !cluster.replicas(survivor).isEmpty());
+    if (isUnaffected.contains(true)) {
+      // The other shard stays in service. Only a restarted node needs shard 0, for the cluster map.
+      survivors.stream()
+          .filter(n -> n != survivor || isUnaffected.get(0))
+          .forEach(
+              n ->
+                  Wait.until(
+                      "n" + n + " is ready, and reports the lost shard",
+                      () -> cluster.node(n).readiness().matches("(?s).*\"ready\":true.*leader.*")));
+    }
     report.say(brokerServer(survivors.get(survivors.size() - 1), "--force-new-cluster", "--yes"));
     for (int n : survivors) {
       cluster.node(n).kill();

@@ -1,0 +1,190 @@
+package org.raftbroker.raft.apply;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.raftbroker.group.Group;
+import org.raftbroker.group.Progress;
+import org.raftbroker.message.HashRange;
+import org.raftbroker.message.NewMessage;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.message.SubjectSettings;
+import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.raft.command.Command;
+import org.raftbroker.raft.command.Entry;
+import org.raftbroker.raft.command.Submission;
+import org.raftbroker.retention.Recovery;
+import org.raftbroker.retention.RetentionPolicy;
+import org.raftbroker.storage.ArchiveQuery;
+import org.raftbroker.storage.EvictedRange;
+import org.raftbroker.storage.Outcome;
+import org.raftbroker.storage.rocksdb.RocksShardStore;
+import org.raftbroker.storage.rocksdb.RocksStores;
+import org.raftbroker.storage.rocksdb.StoreConfig;
+
+final class RecoveryRulesTest {
+  private static final Subject ORDERS = new Subject("orders");
+  private static final Subject INVOICES = new Subject("invoices");
+  private static final long SKIP = 100_000_000;
+  private static final long HOUR = 3_600_000;
+  private static final IdSkip DEFAULT = new IdSkip(SKIP, true, 0);
+
+  @TempDir Path directory;
+  private final RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
+  private RocksShardStore store;
+  private long nowMillis = 1_800_000_000_000L;
+
+  @BeforeEach
+  void open() {
+    store = stores.open(directory.resolve("store"));
+  }
+
+  @AfterEach
+  void close() {
+    store.close();
+    stores.close();
+  }
+
+  @Test
+  void idsFitIntoInt32AfterTwentyRecoveriesFromDailyBackups() {
+    publish(INVOICES);
+    for (int i = 0; i < 20; i++) {
+      assertThat(publish(ORDERS)).isEqualTo(i * SKIP + i + 1);
+      nowMillis += 24 * HOUR;
+      recover(DEFAULT);
+    }
+
+    assertThat(publish(INVOICES)).as("idle meanwhile").isEqualTo(20 * SKIP + 2);
+    assertThat(publish(new Subject("new"))).isEqualTo(20 * SKIP + 1).isLessThan(Integer.MAX_VALUE);
+  }
+
+  @Test
+  void aBusySubjectSkipsMoreWithoutAffectingOthers() {
+    publish(INVOICES);
+    apply(new Command.ReserveIds(ORDERS, 3_600_000));
+    nowMillis += 100 * HOUR;
+
+    recover(DEFAULT);
+
+    assertThat(publish(ORDERS)).isEqualTo(3_600_000 + 2 * 360_000_000 + 1);
+    assertThat(publish(INVOICES)).isEqualTo(SKIP + 2);
+  }
+
+  @Test
+  void aSecondRestoreOfOneBackupContinuesAboveTheFirst() {
+    publish(ORDERS);
+
+    recover(new IdSkip(SKIP, true, SKIP));
+
+    assertThat(publish(ORDERS)).isEqualTo(2 * SKIP + 2);
+  }
+
+  @Test
+  void aPlannedMigrationSkipsNothing() {
+    publish(ORDERS);
+    nowMillis += HOUR;
+
+    recover(new IdSkip(0, false, 0));
+
+    assertThat(List.of(publish(ORDERS), publish(INVOICES))).containsExactly(2L, 1L);
+  }
+
+  @Test
+  void aSubjectThatIsForgottenBeforeItsNextIdStillSkips() {
+    apply(
+        new Command.ReplaceRetention(
+            1,
+            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1))));
+    apply(new Command.ReserveIds(ORDERS, 7));
+    nowMillis += HOUR;
+    recover(DEFAULT);
+
+    apply(new Command.ApplyRetention(List.of(ORDERS), List.of()));
+
+    assertThat(store.reader().subject(ORDERS)).isNull();
+    assertThat(publish(ORDERS)).isEqualTo(SKIP + 8);
+  }
+
+  @Test
+  void backlogLeavesOutExactlyTheSkippedIds() {
+    var settings = LogGroupSettings.newBuilder().addSubjects("orders").build();
+    apply(new Command.ReplaceGroup("g", 0, new Group("g", settings, 1, 2, 3, 0, 0, Progress.NONE)));
+    for (int i = 0; i < 3; i++) {
+      publish(ORDERS);
+      publish(ORDERS);
+      recover(DEFAULT);
+    }
+    assertThat(group().progress().backlog()).isEqualTo(6);
+
+    apply(new Command.PurgeSubject(ORDERS, SKIP + 3));
+
+    assertThat(group().progress().backlog()).isEqualTo(3);
+    assertThat(group().settings().getPaused()).isTrue();
+  }
+
+  @Test
+  void archiveQueriesAvoidTheIdsOfTheLostHistory() {
+    apply(new Command.OpenArchive(1));
+    publish(ORDERS);
+    recover(DEFAULT);
+    long id = publish(ORDERS);
+    assertThat(store.reader().archive().hasTooManyIds()).isFalse();
+    apply(new Command.MarkArchived(store.appliedIndex()));
+    apply(
+        new Command.Evict(ORDERS, 1, id, EvictedRange.of(store.reader().read(ORDERS, 1, 1 << 20))));
+    reopen();
+
+    assertThat(ArchiveQuery.from(store.reader(), ORDERS, 1, nowMillis).toId()).isLessThan(2);
+    assertThat(ArchiveQuery.from(store.reader(), ORDERS, 2, nowMillis))
+        .isEqualTo(new ArchiveQuery(ORDERS, 2, id - 1, List.of()));
+    assertThat(ArchiveQuery.from(store.reader(), ORDERS, id, nowMillis).expected()).hasSize(1);
+  }
+
+  private Group group() {
+    return Objects.requireNonNull(store.reader().group("g"));
+  }
+
+  private void recover(IdSkip skip) {
+    Recovery recovery = skip.decide(store.view(), nowMillis, false);
+    store.write(
+        new RecoveryRules(store.view(), 1, store.appliedIndex() + 1)
+            .recover(recovery, HashRange.ALL, null));
+    reopen();
+  }
+
+  private void reopen() {
+    Path checkpoint = directory.resolve("at-" + store.appliedIndex());
+    store.checkpoint(checkpoint);
+    store.close();
+    store = stores.open(checkpoint);
+  }
+
+  private long publish(Subject subject) {
+    return apply(
+            new Command.AppendBatch(
+                List.of(new NewMessage(subject, ByteString.EMPTY, 0, Map.of(), null))))
+        .id(0);
+  }
+
+  private Outcome apply(Command command) {
+    Applied applied =
+        Applier.apply(
+            store.view(),
+            new Entry(
+                1,
+                store.appliedIndex() + 1,
+                nowMillis,
+                List.of(new Submission(Submission.NO_ORIGIN, 0, command))));
+    store.write(applied.changes());
+    return applied.outcomes().get(0);
+  }
+}
