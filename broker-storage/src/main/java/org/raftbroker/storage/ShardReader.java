@@ -102,14 +102,15 @@ public interface ShardReader extends GroupView {
   /** Returns subjects that have unreadable messages to remove, in order of first use. */
   List<KnownSubject> removalsDue(int limit);
 
-/**
+  /**
    * Returns subjects that have unreadable messages in the archive: first those without a hold, then
    * the oldest holds.
    *
    * @param after the last state of the previous page; null for the first page
    * @param heldBeforeMillis leaves out the holds from this time on
    */
-  List<KnownSubject> archiveRemovalsDue(@Nullable SubjectState after, long heldBeforeMillis, int limit);
+  List<KnownSubject> archiveRemovalsDue(
+      @Nullable SubjectState after, long heldBeforeMillis, int limit);
 
   /**
    * Returns subjects with messages that may outlive their maximum age, in order of first use.

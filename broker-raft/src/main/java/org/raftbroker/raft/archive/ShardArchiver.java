@@ -295,9 +295,11 @@ final class ShardArchiver {
     if (context.nanoTime() - nextRemovalNanos < 0) {
       return false;
     }
-long windowStartMillis = context.nowMillis() - config.backupWindow().toMillis();
+    long windowStartMillis = context.nowMillis() - config.backupWindow().toMillis();
     protectsBackups = context.lastBackupMillis().getAsLong() > windowStartMillis;
-    List<KnownSubject> page = reader.archiveRemovalsDue(removalCursor, protectsBackups ? windowStartMillis : Long.MAX_VALUE, MAX_REMOVALS);
+    List<KnownSubject> page =
+        reader.archiveRemovalsDue(
+            removalCursor, protectsBackups ? windowStartMillis : Long.MAX_VALUE, MAX_REMOVALS);
     List<KnownSubject> due =
         page.stream()
             .filter(known -> known.state().archiveRemovedId() < lastRemovableId(known))
@@ -342,7 +344,10 @@ boolean hasMore = page.size() == MAX_REMOVALS;
   private long lastRemovableId(KnownSubject known) {
     SubjectState state = known.state();
     long lastId = Math.min(state.firstId() - 1, state.archivedId());
-    return protectsBackups && state.hold().toId() > 0 ? Math.min(lastId, state.hold().toId()) : lastId; }
+    return protectsBackups && state.hold().toId() > 0
+        ? Math.min(lastId, state.hold().toId())
+        : lastId;
+  }
 
   /** Reads the messages of a run; returns false if another leader has moved them meanwhile. */
   private boolean read(BacklogRange run, List<StoredMessage> messages) {

@@ -105,7 +105,8 @@ final class GuardedReader implements ShardReader {
   }
 
   @Override
-  public List<KnownSubject> archiveRemovalsDue(@Nullable SubjectState after, long heldBeforeMillis, int limit) {
+  public List<KnownSubject> archiveRemovalsDue(
+      @Nullable SubjectState after, long heldBeforeMillis, int limit) {
     return read(reader -> reader.archiveRemovalsDue(after, heldBeforeMillis, limit));
   }
 

@@ -86,7 +86,6 @@ import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedShard;
-import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LostRange;
@@ -115,7 +114,8 @@ final class ArchivingTest {
   private static final RaftConfig QUICK =
       new RaftConfig(Duration.ofMillis(400), 4 << 20, 96 << 20, 1 << 20, 100, 10, 64 << 20);
   private static final ArchiveConfig SMALL_STEPS =
-      new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ZERO, Duration.ofDays(1), 40, 1 << 20);
+      new ArchiveConfig(
+          true, 1 << 30, Duration.ofMillis(20), Duration.ZERO, Duration.ofDays(1), 40, 1 << 20);
   private static final String ARCHIVE_ID = "archiving";
   private static final AtomicInteger NAMES = new AtomicInteger();
   private static final ArchiveObserver NOBODY =
@@ -148,7 +148,7 @@ final class ArchivingTest {
   private volatile @Nullable String shortfall;
   private CassandraArchive archive = openArchive();
   private volatile long lastBackupMillis;
- private PostgresCatalog catalog = openCatalog();
+  private PostgresCatalog catalog = openCatalog();
 
   @BeforeAll
   static void startServers() throws IOException {
@@ -285,8 +285,6 @@ final class ArchivingTest {
     } finally {
       stopArchivers();
     }
-
-    
   }
 
   /** The points at which an archiver's step may crash. */
@@ -635,7 +633,14 @@ final class ArchivingTest {
 
   private void keepLocalCopies() {
     config =
-        new ArchiveConfig(true, 1 << 30, Duration.ofMillis(20), Duration.ofHours(1), Duration.ofDays(1), 40, 1 << 20);
+        new ArchiveConfig(
+            true,
+            1 << 30,
+            Duration.ofMillis(20),
+            Duration.ofHours(1),
+            Duration.ofDays(1),
+            40,
+            1 << 20);
   }
 
   private List<LostRange> lost() {
@@ -683,7 +688,10 @@ final class ArchivingTest {
           .until(
               () ->
                   node.shard(0).reader().removalsDue(1).isEmpty()
-                      && node.shard(0).reader().archiveRemovalsDue(null, Long.MAX_VALUE, 1).isEmpty());
+                      && node.shard(0)
+                          .reader()
+                          .archiveRemovalsDue(null, Long.MAX_VALUE, 1)
+                          .isEmpty());
     }
   }
 
@@ -760,7 +768,7 @@ final class ArchivingTest {
     try (ThreeReplicas cluster = start("lost")) {
       publish(cluster.node("n1"), orders, 1, 100);
       awaitAllArchived(cluster);
-      
+
     } finally {
       stopArchivers();
     }
@@ -777,8 +785,7 @@ final class ArchivingTest {
     } finally {
       stopArchivers();
     }
-
-    }
+  }
 
   @Test
   void purgedMessagesStayInTheArchiveWhileABackupExpectsThem() throws Exception {
@@ -793,7 +800,9 @@ final class ArchivingTest {
       cluster.propose(0, new PurgeSubject(orders, 3));
       cluster.propose(0, new PurgeSubject(invoices, 3));
 
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> archive.message(invoices, 3).join() == null);
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> archive.message(invoices, 3).join() == null);
       assertThat(ids(archive.read(orders, 1, 3, 1 << 14).join())).hasSize(3);
       lastBackupMillis = 0;
       awaitRemoved(cluster);
@@ -803,7 +812,8 @@ final class ArchivingTest {
     }
   }
 
-  @Test void aBacklogThatIsFullRefusesAndLosesNothing() throws Exception {
+  @Test
+  void aBacklogThatIsFullRefusesAndLosesNothing() throws Exception {
     try (ThreeReplicas cluster =
         new ThreeReplicas(
             directory.resolve("full"), 1, QUICK, new SharedArchive(archive, 20_000))) {
@@ -834,7 +844,7 @@ final class ArchivingTest {
             1,
             QUICK,
             new SharedArchive(new CrashingArchive(), Long.MAX_VALUE));
-    boolean opens =  catalog.shard(0).isEmpty();
+    boolean opens = catalog.shard(0).isEmpty();
     startArchivers(cluster);
     if (opens) {
       awaitOpen(cluster);
@@ -851,7 +861,8 @@ final class ArchivingTest {
                   new CrashingArchive(),
                   new CrashingCatalog(),
                   new Claimed(),
-                  config, () -> lastBackupMillis,
+                  config,
+                  () -> lastBackupMillis,
                   () -> budgetBytes,
                   System::currentTimeMillis,
                   Waiter.SYSTEM,
@@ -1068,7 +1079,9 @@ final class ArchivingTest {
   private final class CrashingCatalog implements Catalog {
     @Override
     public boolean resynchronize(
-        int shard, HashRange range, ArchiveState state,
+        int shard,
+        HashRange range,
+        ArchiveState state,
         long nowMillis,
         Iterator<Page> pages,
         Predicate<Subject> isForgotten) {
@@ -1106,8 +1119,6 @@ final class ArchivingTest {
       catalog.record(step);
       crash(CrashPoint.AFTER_CATALOG);
     }
-
-    
 
     @Override
     public void close() {}

@@ -143,19 +143,26 @@ class RocksShardReader implements ShardReader {
   }
 
   @Override
-  public List<KnownSubject> archiveRemovalsDue(@Nullable SubjectState after, long heldBeforeMillis, int limit) {
+  public List<KnownSubject> archiveRemovalsDue(
+      @Nullable SubjectState after, long heldBeforeMillis, int limit) {
     long fromNumber = after == null ? 0 : after.number() + 1;
     if (!archive().isTiered(level())) {
       return named(Rows.REMOVAL, fromNumber, limit, (subject, row) -> known(subject));
     }
-    return store.db.list(store.db.rows,
-        Rows.numbers(Rows.ARCHIVE_REMOVAL, after == null ? 0 : after.hold().sinceMillis(), fromNumber),
-        Rows.numbers(Rows.ARCHIVE_REMOVAL, heldBeforeMillis), limit,
+    return store.db.list(
+        store.db.rows,
+        Rows.numbers(
+            Rows.ARCHIVE_REMOVAL, after == null ? 0 : after.hold().sinceMillis(), fromNumber),
+        Rows.numbers(Rows.ARCHIVE_REMOVAL, heldBeforeMillis),
+        limit,
         row -> {
           Subject subject = store.nameIfKnown(Rows.number(row.key(), 1));
-          KnownSubject known = subject == null || !range().contains(subject) ? null : known(subject);
+          KnownSubject known =
+              subject == null || !range().contains(subject) ? null : known(subject);
           // An entry may have started a new hold since the row was read.
-          return known != null && known.state().hold().sinceMillis() < heldBeforeMillis ? known : null;
+          return known != null && known.state().hold().sinceMillis() < heldBeforeMillis
+              ? known
+              : null;
         });
   }
 
@@ -173,8 +180,7 @@ class RocksShardReader implements ShardReader {
         Rows.after(tag),
         limit,
         row -> {
-          Subject subject =
-              store.nameIfKnown(Rows.number(row.key(), 0));
+          Subject subject = store.nameIfKnown(Rows.number(row.key(), 0));
           return subject == null || !range().contains(subject) ? null : as.apply(subject, row);
         });
   }

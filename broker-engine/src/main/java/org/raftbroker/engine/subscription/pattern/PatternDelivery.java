@@ -145,7 +145,9 @@ public final class PatternDelivery {
     PatternPosition.Builder merged = position.toBuilder();
     for (int child = position.getShardsCount() - 1; child >= count; child--) {
       int parent = shards.layout().parentOf(child).number();
-      long timeMillis = Math.min(merged.getShards(parent).getTimeMillis(), merged.getShards(child).getTimeMillis());
+      long timeMillis =
+          Math.min(
+              merged.getShards(parent).getTimeMillis(), merged.getShards(child).getTimeMillis());
       merged.setShards(parent, Matches.toProto(JournalPosition.at(timeMillis))).removeShards(child);
     }
     return merged.build();
@@ -177,7 +179,7 @@ public final class PatternDelivery {
     } catch (InvalidProtocolBufferException e) {
       position = PatternPosition.getDefaultInstance(); // refused below
     }
-    
+
     if (position.getShardsCount() < shards.layout().first()
         || position.getShardsCount() > Layout.MAX_SHARDS
         || !position.getShardsList().stream().allMatch(PatternDelivery::isValid)) {

@@ -66,6 +66,43 @@ final class PatternSubscriptionTest {
     }
   }
 
+  /** A position with more shards than the restored cluster used to be rejected as invalid. */
+  @Test
+  void resumesAtTheEarlierHalfOfAnUndoneSplit(@TempDir Path directory) {
+    try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
+        Matches matches = new Matches(leader.shards, leader.timer)) {
+      leader.publish(Stream.of("orders.unread"));
+      Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
+      PatternPosition afterSplit =
+          PatternPosition.newBuilder()
+              .addShards(ShardPosition.newBuilder().setTimeMillis(leader.millis() + 60_000))
+              .addShards(ShardPosition.newBuilder().setTimeMillis(1))
+              .build();
+
+      PatternSubscription subscription =
+          new PatternDelivery(
+                  leader.shards,
+                  matches,
+                  new NoPeers(),
+                  leader,
+                  leader.timer,
+                  (messages, bytes) -> {})
+              .subscribe(
+                  SubjectPattern.ALL,
+                  new Start.FromPosition(afterSplit.toByteString()),
+                  true,
+                  client)
+              .join();
+      leader.timer.execute(subscription::onReady);
+
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .untilAsserted(
+              () -> assertThat(client.frames).anyMatch(frame -> frame.contains("orders.unread")));
+      subscription.cancel();
+    }
+  }
+
   private record NoPeers() implements PatternDelivery.Elsewhere {
     @Override
     public List<String> members(int shard) {
