@@ -307,7 +307,7 @@ final class ShardArchiver {
     List<CompletableFuture<Long>> removals = new ArrayList<>();
     List<MarkRemoved> marks = new ArrayList<>();
 
-boolean hasMore = page.size() == MAX_REMOVALS;
+    boolean hasMore = page.size() == MAX_REMOVALS;
     SubjectState nextCursor = hasMore ? page.get(MAX_REMOVALS - 1).state() : null;
     long deadlineNanos = context.nanoTime() + REMOVAL_STEP_NANOS;
     due.stream().limit(CONCURRENT_REMOVALS).forEach(known -> removals.add(startRemoval(known)));

@@ -426,19 +426,25 @@ final class ArchivingTest {
   void removalsOfManySubjectsShareFewLogEntries() throws Exception {
     keepLocalCopies();
     skipsRemovals = true; // a slow Cassandra would end the steps early
-    try (ThreeReplicas cluster = start("first", false)) {
+    try (ThreeReplicas cluster = start("first")) {
       ReplicatedShard shard = cluster.node("n1").shard(0);
-      List<Subject> jobs = IntStream.range(0, 4_000).mapToObj(i -> new Subject(orders + "." + i)).toList();
+      List<Subject> jobs =
+          IntStream.range(0, 4_000).mapToObj(i -> new Subject(orders + "." + i)).toList();
       shard.publish(jobs.stream().map(job -> ThreeReplicas.message(job, "m")).toList()).join();
       awaitAllArchived(cluster);
       stopArchivers();
-      jobs.stream().map(job -> shard.submit(new PurgeSubject(job, 1))).toList().forEach(CompletableFuture::join);
+      jobs.stream()
+          .map(job -> shard.submit(new PurgeSubject(job, 1)))
+          .toList()
+          .forEach(CompletableFuture::join);
       shard.readBarrier().join();
       assertThat(shard.reader().archiveRemovalsDue(jobs.size())).hasSameSizeAs(jobs);
       long before = shard.status().appliedIndex();
 
-      startArchivers(cluster, false);
-      await().atMost(ThreeReplicas.PATIENCE).until(() -> shard.reader().archiveRemovalsDue(1).isEmpty());
+      startArchivers(cluster);
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> shard.reader().archiveRemovalsDue(1).isEmpty());
 
       assertThat(shard.status().appliedIndex() - before).isLessThan(25);
     } finally {
@@ -1063,8 +1069,8 @@ final class ArchivingTest {
     public CompletableFuture<Long> remove(
         Subject subject, long fromId, long toId, boolean isLast, long publishedByMillis) {
       if (skipsRemovals) {
- return CompletableFuture.completedFuture(toId);
-}
+        return CompletableFuture.completedFuture(toId);
+      }
       crash(CrashPoint.BEFORE_REMOVAL);
       return archive
           .remove(subject, fromId, toId, isLast, publishedByMillis)

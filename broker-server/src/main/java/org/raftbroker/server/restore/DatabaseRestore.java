@@ -138,6 +138,7 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
       after = page.isEmpty() ? after : page.get(page.size() - 1).subject().name();
     } while (page.size() == PAGE_SUBJECTS);
     replica.apply(new Command.OpenArchive(incarnation.number()));
+    replica.apply(new Command.MarkArchived(0)); // so that the catalog records a recovery point
   }
 
   /** Returns a subject whose unarchived IDs count as reserved. */

@@ -130,7 +130,10 @@ public final class BrokerProcess {
     try {
       HttpURLConnection connection = connect("/readyz");
       int status = connection.getResponseCode();
-      try (InputStream body = connection.getErrorStream()) {
+      try (InputStream body =
+          status == HttpURLConnection.HTTP_OK
+              ? connection.getInputStream()
+              : connection.getErrorStream()) {
         return body == null
             ? "HTTP " + status
             : new String(body.readAllBytes(), StandardCharsets.UTF_8);

@@ -125,14 +125,7 @@ final class DisasterRecovery {
   private void awaitEvicted() {
     if (hasDatabases) {
       testbed.brokers().awaitArchived();
-      Wait.until(
-          "the events are evicted",
-          () ->
-              EVENTS.stream()
-                  .allMatch(
-                      subject ->
-                          testbed.client().subjects().describe(subject).join().getStoredMessages()
-                              == 0));
+      testbed.awaitEvicted("recovered.events.");
     }
   }
 
