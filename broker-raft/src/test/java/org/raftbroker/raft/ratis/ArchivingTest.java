@@ -438,13 +438,14 @@ final class ArchivingTest {
           .toList()
           .forEach(CompletableFuture::join);
       shard.readBarrier().join();
-      assertThat(shard.reader().archiveRemovalsDue(jobs.size())).hasSameSizeAs(jobs);
+      assertThat(shard.reader().archiveRemovalsDue(null, Long.MAX_VALUE, jobs.size()))
+          .hasSameSizeAs(jobs);
       long before = shard.status().appliedIndex();
 
       startArchivers(cluster);
       await()
           .atMost(ThreeReplicas.PATIENCE)
-          .until(() -> shard.reader().archiveRemovalsDue(1).isEmpty());
+          .until(() -> shard.reader().archiveRemovalsDue(null, Long.MAX_VALUE, 1).isEmpty());
 
       assertThat(shard.status().appliedIndex() - before).isLessThan(25);
     } finally {

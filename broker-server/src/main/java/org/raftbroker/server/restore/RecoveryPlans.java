@@ -19,7 +19,7 @@ public final class RecoveryPlans {
   private RecoveryPlans() {}
 
   public static String encode(RecoveryPlan plan) {
-    return TextFormat.shortDebugString(plan);
+    return TextFormat.printer().printToString(plan).replaceAll("\\n *", " ").strip();
   }
 
   /** Decodes a plan; empty for other text, such as the restore point of release 1.1. */
