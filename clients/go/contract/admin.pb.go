@@ -5344,7 +5344,9 @@ type Checkpoint struct {
 	TimeMillis int64             `protobuf:"varint,4,opt,name=time_millis,json=timeMillis,proto3" json:"time_millis,omitempty"`
 	Files      []*CheckpointFile `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
 	// How many shards the cluster began with.
-	FirstShards   int32 `protobuf:"varint,6,opt,name=first_shards,json=firstShards,proto3" json:"first_shards,omitempty"`
+	FirstShards int32 `protobuf:"varint,6,opt,name=first_shards,json=firstShards,proto3" json:"first_shards,omitempty"`
+	// The ID of the cluster before its first recovery; empty if it was never recovered.
+	OriginId      string `protobuf:"bytes,7,opt,name=origin_id,json=originId,proto3" json:"origin_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5419,6 +5421,13 @@ func (x *Checkpoint) GetFirstShards() int32 {
 		return x.FirstShards
 	}
 	return 0
+}
+
+func (x *Checkpoint) GetOriginId() string {
+	if x != nil {
+		return x.OriginId
+	}
+	return ""
 }
 
 type CheckpointFile struct {
@@ -6835,7 +6844,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"principals\"G\n" +
 	"\x17CreateCheckpointRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\x05R\x05shard\x12\x16\n" +
-	"\x06shards\x18\x02 \x01(\x05R\x06shards\"\xc9\x01\n" +
+	"\x06shards\x18\x02 \x01(\x05R\x06shards\"\xe6\x01\n" +
 	"\n" +
 	"Checkpoint\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
@@ -6845,7 +6854,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\vtime_millis\x18\x04 \x01(\x03R\n" +
 	"timeMillis\x122\n" +
 	"\x05files\x18\x05 \x03(\v2\x1c.broker.admin.CheckpointFileR\x05files\x12!\n" +
-	"\ffirst_shards\x18\x06 \x01(\x05R\vfirstShards\"L\n" +
+	"\ffirst_shards\x18\x06 \x01(\x05R\vfirstShards\x12\x1b\n" +
+	"\torigin_id\x18\a \x01(\tR\boriginId\"L\n" +
 	"\x0eCheckpointFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03tag\x18\x02 \x01(\tR\x03tag\x12\x14\n" +
