@@ -14,6 +14,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.NewMessage;
@@ -94,23 +95,27 @@ final class StorageTierTest {
 
   /** Each step used to take the oldest subjects, and busy ones always have something to remove. */
   @Test
+  @Tag("integration")
   void busySubjectsDoNotStarveOtherRemovals() {
-    List<Subject> busy = IntStream.range(0, 256).mapToObj(i -> new Subject("busy." + i)).toList();
+    List<Subject> busy = IntStream.range(0, 4_096).mapToObj(i -> new Subject("busy." + i)).toList();
     var lastOnly = new SettingsChange(null, null, 1L, null, null);
-    busy.forEach(subject -> join(leader().submit(new CreateSubject(subject, lastOnly))));
+    busy.stream()
+        .map(subject -> leader().submit(new CreateSubject(subject, lastOnly)))
+        .toList()
+        .forEach(this::join);
     publishAndEvict(ORDERS);
-    keepPublishing(busy, 10);
+    keepPublishing(busy, 4);
 
     join(leader().submit(new DeleteSubject(ORDERS)));
-    keepPublishing(busy, 30);
+    keepPublishing(busy, 24); // outlasts the backup window
 
-    assertThat(tier.archive.subjects()).doesNotContain(ORDERS.name());
+    assertThat(tier.archive.subjects()).filteredOn(ORDERS.name()::equals).isEmpty();
   }
 
   private void keepPublishing(List<Subject> subjects, int rounds) {
     for (int round = 0; round < rounds; round++) {
       publish(subjects);
-      world.run(ofMillis(50));
+      world.run(ofMillis(200));
     }
   }
 
