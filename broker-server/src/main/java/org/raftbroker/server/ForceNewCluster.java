@@ -110,7 +110,7 @@ record ForceNewCluster(NodeConfig config) {
       out.println("Nothing was changed. To accept this, add --yes.");
       return;
     }
-    List<String> waiting = new ArrayList<>();
+    Set<String> waiting = new TreeSet<>();
     for (DiskReport report : reports) {
       if (awaits(plan, report)) {
         scheduleAt(report.getMember(), plan);

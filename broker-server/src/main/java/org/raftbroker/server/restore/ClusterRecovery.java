@@ -265,6 +265,11 @@ public final class ClusterRecovery {
         stored.version() == 0
             ? firstMap
             : ClusterMapCodec.decode(ByteString.copyFrom(stored.content()));
+    if (catalog != null
+        && !earlier.archiveId().isEmpty()
+        && plan.getShards(0).getSource() != Source.REPLICA) {
+      var unused = catalog.isClaimedBy(earlier.archiveId()); // rejects another cluster's schema
+    }
     int replicas = plan.getClusterId().isEmpty() ? firstMap.replicas() : earlier.replicas();
     ClusterMap map = RecoveryPlans.clusterMap(plan, layout, replicas).inheriting(earlier);
     return map.withPlacements(Placement.of(map));
