@@ -259,7 +259,13 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule archive =
-      mayKnow("raft.archive", ours("retention"), ours("raft"), ours("raft.command"), ours("storage"), LOGGING);
+      mayKnow(
+          "raft.archive",
+          ours("retention"),
+          ours("raft"),
+          ours("raft.command"),
+          ours("storage"),
+          LOGGING);
 
   @ArchTest
   static final ArchRule onlyOnePackageKnowsRatis = onlyIn("raft.ratis", "org.apache.ratis..");
@@ -409,7 +415,16 @@ final class ArchitectureTest {
       mayKnow(
           "server.restore",
           ours("backup"),
-          "org.raftbroker.proto..", ours("group"), ours("retention"), ours("storage"), ours("storage.postgres"), ours("storage.rocksdb"), ours("raft.apply"), ours("raft.command"), GUAVA, ours("raft"),
+          "org.raftbroker.proto..",
+          ours("group"),
+          ours("retention"),
+          ours("storage"),
+          ours("storage.postgres"),
+          ours("storage.rocksdb"),
+          ours("raft.apply"),
+          ours("raft.command"),
+          GUAVA,
+          ours("raft"),
           ours("raft.placement"),
           ours("raft.ratis"),
           PROTOBUF,

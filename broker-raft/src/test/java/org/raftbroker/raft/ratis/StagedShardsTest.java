@@ -1,6 +1,5 @@
 package org.raftbroker.raft.ratis;
 
-import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,6 +7,7 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.FeatureLevel;
@@ -44,8 +44,7 @@ class StagedShardsTest {
         shards.apply(0, before, FINALIZED_MILLIS - 1);
         shards.apply(0, finalizing, FINALIZED_MILLIS - 1);
         Objects.requireNonNull(shards.replicas().get(0)).writeSnapshot();
-        assertThat(SnapshotDirectory.latestIndex(data.staged(0).resolve("sm")))
-            .isEqualTo(1);
+        assertThat(SnapshotDirectory.latestIndex(data.staged(0).resolve("sm"))).isEqualTo(1);
       }
       try (StagedShards shards = new StagedShards(data, stores, Layout.of(1))) {
         shards.add(0, checkpoint);

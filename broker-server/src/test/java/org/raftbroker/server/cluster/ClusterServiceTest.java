@@ -1,6 +1,5 @@
 package org.raftbroker.server.cluster;
 
-import org.raftbroker.proto.cluster.DiskReport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.stub.StreamObserver;
@@ -11,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.cluster.AwaitMapRequest;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
+import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.MapVersion;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
@@ -24,7 +24,9 @@ class ClusterServiceTest {
           BootstrapResponse::getDefaultInstance,
           current,
           contact -> {},
-          ClockReading::getDefaultInstance, new ClusterService.RecoveryCalls(DiskReport::getDefaultInstance, plan -> {}, Runnable::run));
+          ClockReading::getDefaultInstance,
+          new ClusterService.RecoveryCalls(
+              DiskReport::getDefaultInstance, plan -> {}, Runnable::run));
 
   @Test
   void whoKnowsAnOlderMapIsGivenTheNewOne() throws Exception {

@@ -122,7 +122,13 @@ class NodeConfigTest {
     assertThat(config.archive())
         .isEqualTo(
             new ArchiveConfig(
-                true, 1 << 30, Duration.ofMillis(250), Duration.ofHours(4), Duration.ofDays(7), 20_000, 8 << 20));
+                true,
+                1 << 30,
+                Duration.ofMillis(250),
+                Duration.ofHours(4),
+                Duration.ofDays(7),
+                20_000,
+                8 << 20));
     assertThat(config.cassandra().keyspace()).isEqualTo("archive");
     assertThat(config.postgres().schema()).isEqualTo("catalog");
     assertThat(config.toString()).doesNotContain("hidden");

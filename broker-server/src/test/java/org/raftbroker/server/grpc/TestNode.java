@@ -1,6 +1,5 @@
 package org.raftbroker.server.grpc;
 
-import org.raftbroker.proto.cluster.DiskReport;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
@@ -31,6 +30,7 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.admin.Activity;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 import org.raftbroker.proto.cluster.ClockReading;
+import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
@@ -198,7 +198,9 @@ public final class TestNode implements AutoCloseable {
                 BootstrapResponse::getDefaultInstance,
                 map,
                 contact -> {},
-                ClockReading::getDefaultInstance, new ClusterService.RecoveryCalls(DiskReport::getDefaultInstance, plan -> {}, Runnable::run)),
+                ClockReading::getDefaultInstance,
+                new ClusterService.RecoveryCalls(
+                    DiskReport::getDefaultInstance, plan -> {}, Runnable::run)),
             CREDENTIALS,
             new Access(false, policy, new Tokens(List.of(), clock), clock),
             requests);

@@ -1,8 +1,5 @@
 package org.raftbroker.storage.postgres;
 
-import org.raftbroker.storage.ArchiveState;
-import org.raftbroker.storage.Catalog;
-import org.raftbroker.message.HashRange;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -22,9 +19,12 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.message.FeatureLevel;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ArchiveState;
+import org.raftbroker.storage.Catalog;
 import org.raftbroker.storage.Catalog.ArchiveStep;
 import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Catalog.ArchivedSubject;
@@ -220,7 +220,6 @@ final class PostgresCatalogTest {
         .hasMessageContaining("another cluster has taken over shard 0")
         .hasMessageContaining("incarnation 2 has begun, with another log than this one's");
 
-    
     assertThatThrownBy(
             () ->
                 catalog.record(
@@ -234,17 +233,28 @@ final class PostgresCatalogTest {
   @Test
   void recoveryReplacesTheRowsOfTheLostHistoryAndRejectsItsArchivers() {
     catalog.open(0, life(1));
-    record(5, List.of(subject("orders", 20, 20), subject("later", 1, 1)), new ReservedRange(ORDERS, 8, 9));
-    ArchiveStep ofSplitShard = new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW);
+    record(
+        5,
+        List.of(subject("orders", 20, 20), subject("later", 1, 1)),
+        new ReservedRange(ORDERS, 8, 9));
+    ArchiveStep ofSplitShard =
+        new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW);
     catalog.record(ofSplitShard);
     var recovered = new Catalog.Page(List.of(subject("orders", 7, 7)), List.of());
 
-    catalog.resynchronize(0, HashRange.ALL, new ArchiveState(Incarnation.ofRecovery(NOW), true), NOW + 1, List.of(recovered).iterator(), subject -> false);
+    catalog.resynchronize(
+        0,
+        HashRange.ALL,
+        new ArchiveState(Incarnation.ofRecovery(NOW), true),
+        NOW + 1,
+        List.of(recovered).iterator(),
+        subject -> false);
 
     assertThat(catalog.subjects(0, "", 10)).isEqualTo(recovered.subjects());
     assertThat(reserved(ORDERS)).isEmpty();
     assertThatThrownBy(() -> record(6, List.of())).hasMessageContaining("has taken over shard 0");
-    assertThatThrownBy(() -> catalog.record(ofSplitShard)).hasMessageContaining("has taken over shard 3");
+    assertThatThrownBy(() -> catalog.record(ofSplitShard))
+        .hasMessageContaining("has taken over shard 3");
   }
 
   @Test
@@ -258,10 +268,14 @@ final class PostgresCatalogTest {
 
     saveSnapshot(parent, 1);
     saveSnapshot(parent.kept(), 2);
-    assertThat(tables.snapshots()).extracting(RecoveryTables.Snapshot::range).containsOnly(parent, parent.kept());
+    assertThat(tables.snapshots())
+        .extracting(RecoveryTables.Snapshot::range)
+        .containsOnly(parent, parent.kept());
     IntStream.rangeClosed(3, 5).forEach(time -> saveSnapshot(parent.child(), time));
 
-    assertThat(tables.snapshots()).extracting(RecoveryTables.Snapshot::range).containsOnly(parent.kept(), parent.child());
+    assertThat(tables.snapshots())
+        .extracting(RecoveryTables.Snapshot::range)
+        .containsOnly(parent.kept(), parent.child());
     assertThat(tables.pageHashes(parent)).isEmpty();
     assertThat(tables.pageHashes(parent.child())).containsOnly("page 4", "page 5");
   }
@@ -269,7 +283,9 @@ final class PostgresCatalogTest {
   private void saveSnapshot(HashRange range, long timeMillis) {
     String hash = "page " + timeMillis;
     catalog.recoveryTables().putPage(range, hash, new byte[1]);
-    catalog.recoveryTables().save(new RecoveryTables.Snapshot(range, timeMillis, List.of(hash)), life(1));
+    catalog
+        .recoveryTables()
+        .save(new RecoveryTables.Snapshot(range, timeMillis, List.of(hash)), life(1));
   }
 
   @Test
