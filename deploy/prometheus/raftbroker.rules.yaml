@@ -216,6 +216,7 @@ groups:
           runbook: docs/operations.md#the-backup-is-old
       - alert: RaftBrokerInt32IdsRunningOut
         expr: max by (job) (increase(broker_int32_limit_warnings_total[1d])) > 0
+        for: 1m
         labels:
           severity: ticket
         annotations:

@@ -24,7 +24,7 @@ class MonitoringFilesTest {
       ROOT.resolve("deploy/prometheus/raftbroker.rules.test.yaml");
   private static final Pattern RECORD_NAME =
       Pattern.compile("job(_[a-z]+)*:(up|broker_[a-z_]+|jvm_[a-z_]+):[a-z0-9_]+");
-  private static final Pattern ALERT_NAME = Pattern.compile("RaftBroker[A-Za-z]+");
+  private static final Pattern ALERT_NAME = Pattern.compile("RaftBroker[A-Za-z0-9]+");
 
   static Stream<Rule> alerts() {
     return Rule.all().stream().filter(Rule::isAlert);
@@ -66,7 +66,7 @@ class MonitoringFilesTest {
   @Test
   void theTableHasNoOtherAlerts() throws IOException {
     Matcher matcher =
-        Pattern.compile("`(RaftBroker[A-Za-z]+)`")
+        Pattern.compile("`(RaftBroker[A-Za-z0-9]+)`")
             .matcher(Files.readString(ROOT.resolve("docs/monitoring.md")));
     Set<String> explained =
         matcher.results().map(found -> found.group(1)).collect(Collectors.toSet());

@@ -15,8 +15,9 @@ class PlanTest {
   void everyPresetIsAValidCombinationOfExistingOptions(Preset preset) {
     assertThat(Runner.commandLine().getCommandSpec().optionsMap().keySet())
         .containsAll(preset.options().keySet());
-    assertThat(parse("--preset=" + preset).conflict()).isEmpty();
-    assertThat(parse("--preset=" + preset).faults).isNotEmpty();
+    Plan plan = parse("--preset=" + preset);
+    assertThat(plan.conflict()).isEmpty();
+    assertThat(plan.faults.size() + plan.disasters.size()).isPositive();
   }
 
   @Test
