@@ -24,6 +24,8 @@ SILENT_STREAM_SECONDS = 20
 # The longest that a command or a wait may take.
 PATIENCE_SECONDS = 420
 
+ARCHIVE_BACKLOG = r"(?m)^broker_archive_backlog_messages\S* [1-9]"
+
 # The blocks of the page that follow a comment <!-- test: NAME -->.
 PAGE = dict(re.findall(r"<!-- test: (.+?) -->\n```\w+\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.DOTALL))
 
@@ -412,6 +414,30 @@ def cert_manager_renewal(_):
     await_renewal(lambda: shell(patch))
 
 
+def recover_from_databases(installation):
+    """Deletes all broker volumes, and restores the cluster from Cassandra and PostgreSQL. Follows production."""
+    before = installation.file.read_text()
+    shell("kubectl delete namespace shop")
+    pending = brokerctl("publish orders.0 pending").strip()
+    first = brokerctl("fetch orders.0 1")
+    wait_until("the archive backlog is empty", lambda: not any(re.search(ARCHIVE_BACKLOG, metrics(pod)) for pod in pods().values()))
+
+    page(f"{installation.tool} uninstall")
+    shell("kubectl -n raftbroker delete persistentvolumeclaim/data-broker-{0,1,2}")
+    installation.apply(before + PAGE[f"{installation.tool} database restore"])
+    await_nodes(3)
+    installation.apply(before)
+    await_nodes(3)
+
+    require(brokerctl("fetch orders.0 1") == first, "the first message has changed")
+    require(brokerctl(f"fetch orders.0 {pending}").strip() == "pending", "the last message is lost")
+    require(10**8 < int(brokerctl("publish orders.0 again")) < 2**31, "IDs have not skipped ahead within int32")
+    metrics(pods()["broker-0"])  # requires the restored API key and its permission
+    brokerctl("groups resume billing")
+    consume = "kubectl -n raftbroker exec broker-0 -- timeout 30 brokerctl consume billing || true"
+    require(re.search(r"(?s)pending.*again", shell(consume)), "the group has not resumed")
+
+
 def upgrade_and_rollback(installation):
     """Old, new, old, new, finalize. Installs a new cluster with the image and the manifests of the previous release."""
     previous = shell(f"{ROOT}/testing/previous-release --tarball").strip()
@@ -447,7 +473,8 @@ def upgrade_and_rollback(installation):
 
 
 STEPS = [install, restart, drain, crash_loop, lost_volume, grow_and_shrink, renewal, full_load, lost_machine]
-STEPS += [reinstall, backup_and_restore, bad_update, grow, production, cert_manager_renewal, restart, upgrade_and_rollback]
+STEPS += [reinstall, backup_and_restore, bad_update, grow, production, cert_manager_renewal, restart, recover_from_databases]
+STEPS += [upgrade_and_rollback]
 
 
 def main(tool, *names):
@@ -462,7 +489,7 @@ def main(tool, *names):
         began = time.monotonic()
         try:
             step(installation)
-            noticed = None if step in (reinstall, backup_and_restore, bad_update) else report()
+            noticed = None if step in (reinstall, backup_and_restore, bad_update, recover_from_databases) else report()
         except Failure as e:
             print(f"FAILED: {tool} {step.__name__}\n{textwrap.indent(str(e), '  | ')}\n  | the logs are in {LOGS}")
             return 1
