@@ -25,8 +25,8 @@ public interface Archive extends AutoCloseable {
    * part of them may have been written. The archive limits how many writes are in progress at a
    * time.
    *
-   * <p>The archive removes a message when it expires; one that has expired at {@code nowMillis} is
-   * not written at all.
+   * <p>The archive keeps a message until {@link EvictedRange#keptUntilMillis}; one that has expired
+   * at {@code nowMillis} is not written at all.
    *
    * @param startIds for each subject, an ID below which it is never read or removed again
    * @return a receipt for {@link #durability}: until that returns {@link Durability#DURABLE}, the

@@ -18,20 +18,29 @@ public record EvictedRange(
     long fromId, long toId, long expiresFromMillis, long expiresByMillis, boolean isSkipped) {
   public static final long NEVER = Long.MAX_VALUE;
 
-  /**
-   * Messages share a range if they expire within this fraction of their lifetime. A message that is
-   * lost this shortly before its expiry counts as expired.
-   */
+  /** Messages share a range if they expire within this fraction of their lifetime. */
   private static final int WINDOWS_PER_LIFETIME = 16;
 
   /** Returns the fewest ranges that describe messages with rising IDs. */
   public static List<EvictedRange> of(List<StoredMessage> messages) {
     List<EvictedRange> ranges = new ArrayList<>();
-    messages.forEach(message -> of(message).appendTo(ranges));
+    for (StoredMessage message : messages) {
+      long endMillis = withExactTtl(message).expiresByMillis;
+      new EvictedRange(message.id(), message.id(), endMillis, endMillis, false).appendTo(ranges);
+    }
     return ranges;
   }
 
-  public static EvictedRange of(StoredMessage message) {
+  /**
+   * Returns until when the archive must keep a message; 0 if it never expires. All messages of a
+   * range stay until the last one has expired, so a missing message is always a lost message.
+   */
+  public static long keptUntilMillis(StoredMessage message) {
+    return message.expiresAtMillis() == 0 ? 0 : withExactTtl(message).expiresByMillis;
+  }
+
+  /** Returns the range of a message that release 1.1 may have archived only until its expiry. */
+  public static EvictedRange withExactTtl(StoredMessage message) {
     long expiresAt = message.expiresAtMillis();
     if (expiresAt == 0) {
       return new EvictedRange(message.id(), message.id(), NEVER, NEVER, false);

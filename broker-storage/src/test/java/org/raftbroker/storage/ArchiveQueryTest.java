@@ -28,8 +28,19 @@ final class ArchiveQueryTest {
   }
 
   @Test
-  void aRangeRequiresItsMessagesUntilShortlyBeforeTheyExpire() {
-    EvictedRange range = EvictedRange.of(message(1, HOUR));
+  void aRangeRequiresItsMessagesForAsLongAsTheArchiveKeepsThem() {
+    StoredMessage message = message(1, HOUR);
+    EvictedRange range = EvictedRange.of(List.of(message)).get(0);
+
+    assertThat(range.mustExistAt(HOUR - 1)).isTrue();
+    assertThat(range.expiresFromMillis())
+        .isEqualTo(EvictedRange.keptUntilMillis(message))
+        .isLessThan(HOUR + HOUR / 16);
+  }
+
+  @Test
+  void aRangeOfRowsWithExactTtlsRequiresThemUntilShortlyBeforeTheyExpire() {
+    EvictedRange range = EvictedRange.withExactTtl(message(1, HOUR));
 
     assertThat(range.mustExistAt(HOUR - HOUR / 16)).isTrue();
     assertThat(range.mustExistAt(HOUR)).isFalse();

@@ -1,6 +1,8 @@
 package org.raftbroker.raft.archive;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.Evict;
@@ -61,18 +63,7 @@ final class Evictor {
     subjects = cursor;
     LocalBatch batch = nextBatch(cursor);
     if (resynchronizer.verify(batch) && resynchronizer.areRepairsDurable()) {
-      context
-          .proposals(shard)
-          .proposeAll(
-              batch.runs().stream()
-                  .map(
-                      run ->
-                          new Evict(
-                              run.subject(),
-                              run.fromId(),
-                              run.toId(),
-                              EvictedRange.of(run.messages())))
-                  .toList());
+      context.proposals(shard).proposeAll(batch.runs().stream().map(this::eviction).toList());
       localBytes -= batch.bytes();
     }
     if (cursor.current() != null) {
@@ -80,6 +71,14 @@ final class Evictor {
     }
     finishPass();
     return StepResult.CAUGHT_UP;
+  }
+
+  /** Leaves out expired messages, which the verification has not looked for. */
+  private Evict eviction(LocalBatch.Run run) {
+    long nowMillis = context.nowMillis();
+    List<StoredMessage> verified =
+        run.messages().stream().filter(message -> !message.isExpiredAt(nowMillis)).toList();
+    return new Evict(run.subject(), run.fromId(), run.toId(), EvictedRange.of(verified));
   }
 
   private LocalBatch nextBatch(SubjectCursor cursor) {

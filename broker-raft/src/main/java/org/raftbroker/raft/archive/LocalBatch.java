@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.Archive;
@@ -102,17 +103,24 @@ final class LocalBatch {
   private static CompletableFuture<List<StoredMessage>> compare(
       Archive archive, List<StoredMessage> local) {
     StoredMessage first = local.get(0);
-    // The archive may still have messages that have just expired here.
+    // The archive may still have messages that have expired here.
     int maxBytes = size(local) + MAX_BYTES;
     return archive
         .readIntact(first.subject(), first.id(), local.get(local.size() - 1).id(), maxBytes)
-        .thenApply(
+        .thenCompose(
             read -> {
               Map<Long, byte[]> frames = new HashMap<>();
               read.messages().forEach(message -> frames.put(message.id(), message.frame()));
-              return local.stream()
-                  .filter(message -> !Arrays.equals(message.frame(), frames.get(message.id())))
-                  .toList();
+              List<StoredMessage> covered =
+                  local.stream().takeWhile(message -> message.id() <= read.completeTo()).toList();
+              List<StoredMessage> missing =
+                  covered.stream()
+                      .filter(message -> !Arrays.equals(message.frame(), frames.get(message.id())))
+                      .toList();
+              return covered.size() == local.size()
+                  ? CompletableFuture.completedFuture(missing)
+                  : compare(archive, local.subList(covered.size(), local.size()))
+                      .thenApply(rest -> Stream.concat(missing.stream(), rest.stream()).toList());
             });
   }
 

@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The archive stores a checkpoint, which is written with each step of the {@link ShardArchiver}.
  * If the checkpoint is missing or older than the log's archived index, the walk compares all local
- * copies and then all evicted ranges. The checkpoint returns only after a walk that has left
- * nothing missing, so another leader starts again instead of forgetting a loss.
+ * copies and all evicted ranges, and repeats removals. The checkpoint returns only after a walk
+ * that has left nothing missing, so another leader starts again instead of forgetting a loss.
  *
  * <p>An instance serves one period of leadership on one thread, which it blocks.
  */
@@ -54,6 +54,7 @@ final class Resynchronizer {
     IN_SYNC,
     LOCAL_COPIES,
     EVICTED_RANGES,
+    REMOVED_MESSAGES,
     /** The walk is over, but its writes are not durable yet, or messages are lost. */
     CONFIRMING
   }
@@ -65,6 +66,7 @@ final class Resynchronizer {
 
   private Phase phase = Phase.IN_SYNC;
   private SubjectCursor subjects;
+  private RemovalRepair removals;
   private long nextId;
   // Read, but not compared yet because the archive failed.
   private @Nullable LocalBatch pending;
@@ -92,6 +94,7 @@ final class Resynchronizer {
     this.nextCheckNanos = context.nanoTime();
     this.archive = context.archive();
     this.subjects = new SubjectCursor(reader);
+    this.removals = new RemovalRepair(reader, context);
   }
 
   ArchiveStatus status() {
@@ -128,6 +131,24 @@ final class Resynchronizer {
             .messages()
             .isEmpty()
         && isLive(reader.message(expected.subject, expected.id));
+  }
+
+  /** Gives an idle shard a sample: an archived message of the next subject with a local copy. */
+  private void chooseSample() {
+    if (subjects.current() == null) {
+      subjects = new SubjectCursor(reader);
+    }
+    for (int i = 0; i < SUBJECTS_PER_STEP && sample == null; i++) {
+      KnownSubject known = subjects.current();
+      if (known == null) {
+        return;
+      }
+      subjects.advance();
+      long id = Math.min(known.state().archivedId(), known.state().head().messageId());
+      if (id > known.state().removableId()) {
+        sample = new MessageId(known.subject(), id);
+      }
+    }
   }
 
   private boolean isLive(@Nullable StoredMessage local) {
@@ -213,12 +234,20 @@ final class Resynchronizer {
     return switch (phase) {
       case IN_SYNC -> {
         if (context.nanoTime() - nextCheckNanos >= 0) {
+          chooseSample();
           check();
+          sample = null;
         }
         yield phase == Phase.IN_SYNC ? StepResult.IDLE : StepResult.MORE;
       }
       case LOCAL_COPIES -> compareLocalCopies();
       case EVICTED_RANGES -> compareEvictedRanges();
+      case REMOVED_MESSAGES -> {
+        if (!removals.step()) {
+          begin(Phase.CONFIRMING);
+        }
+        yield StepResult.MORE;
+      }
       case CONFIRMING -> confirm();
     };
   }
@@ -287,7 +316,8 @@ final class Resynchronizer {
     context.proposals(shard).proposeAll(records);
     responses.forEach(this::continueAfter);
     if (reading.isEmpty() && subjects.current() == null) {
-      begin(Phase.CONFIRMING);
+      removals = new RemovalRepair(reader, context);
+      begin(Phase.REMOVED_MESSAGES);
     }
     return StepResult.MORE;
   }
@@ -309,7 +339,7 @@ final class Resynchronizer {
       if (MessageFrame.previousId(message.frame()) >= id) {
         EvictedRange.unknown(id, message.id() - 1).appendTo(ranges);
       }
-      EvictedRange.of(message).appendTo(ranges);
+      EvictedRange.withExactTtl(message).appendTo(ranges);
       id = message.id() + 1;
     }
     if (id <= response.completeTo()) {

@@ -550,11 +550,41 @@ final class ArchivingTest {
   }
 
   @Test
+  void purgedMessagesThatReturnWithACassandraRestoreAreRemovedAgain() throws Exception {
+    try (ThreeReplicas cluster = start("first")) {
+      ReplicatedShard shard = cluster.node("n1").shard(0);
+      publish(cluster.node("n1"), orders, 1, 100);
+      awaitAllArchived(cluster);
+      List<StoredMessage> snapshot = archive.read(orders, 1, 100, 1 << 20).get().messages();
+      shard.submit(new PurgeSubject(orders, 98)).join();
+      awaitAllArchived(cluster);
+      awaitRemoved(cluster);
+      stopArchivers();
+
+      archive.rewrite(snapshot, subject -> 1, System.currentTimeMillis()).get();
+      archive
+          .setCheckpoint(checkpointBase, shard.reader().archive().incarnation(), OptionalLong.of(0))
+          .get();
+      assertThat(archive.message(orders, 1).get()).isNotNull();
+      startArchivers(cluster);
+
+      await()
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> ids(archive.read(orders, 1, 100, 1 << 20).get()).equals(List.of(99L, 100L)));
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
   void localCopiesRefillTheArchive() throws Exception {
     keepLocalCopies();
     try (ThreeReplicas cluster = start("first")) {
       publish(cluster.node("n1"), orders, 1, 100);
       awaitAllArchived(cluster);
+      // An archiver that had written nothing itself did not notice the loss.
+      stopArchivers();
+      startArchivers(cluster);
 
       deleteRows("id >= 1");
 

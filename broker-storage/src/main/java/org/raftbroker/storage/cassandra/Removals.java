@@ -11,37 +11,52 @@ import org.raftbroker.message.Subject;
  * Removes messages permanently, with one tombstone per partition. Reads begin after the removed
  * IDs, so they never meet it. The parts of large frames are removed first, and the index row last,
  * because the others could not be found without it. So a removal may stop anywhere and start again.
+ *
+ * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to
+ * cross long gaps.
  */
 record Removals(Requests requests, Reads reads) {
   /** Most buckets that one call removes, because the archiver has other work, too. */
-  private static final int MAX_BUCKETS = 64;
+  private static final int MAX_BUCKETS = 16;
 
   private static final String REMOVAL = "a removal of messages";
 
   CompletableFuture<Long> remove(
       Subject subject, long fromId, long toId, boolean isLast, long writtenByMillis) {
     long first = Buckets.bucket(fromId);
+    long last = Buckets.bucket(toId);
+    long endOfEpoch = Buckets.firstBucket(Buckets.epoch(first) + 1) - 1;
+    long end = Math.min(Math.min(last, endOfEpoch), first + MAX_BUCKETS - 1);
+    // Later messages in the last bucket will not need the index, because it is then the first.
+    boolean dropsIndex = isLast && end == last && requests.omitsFirstBuckets();
     return reads
-        .nextBuckets(subject, first, Buckets.bucket(toId), MAX_BUCKETS)
+        .nextBuckets(subject, first, end, MAX_BUCKETS)
         .thenCompose(
-            indexed -> {
-              long upToId =
-                  indexed.isEmpty()
-                      ? toId
-                      : Math.min(toId, Buckets.lastId(indexed.get(indexed.size() - 1)));
-              // Later messages in the last bucket will not need the index, because it is then the
-              // first.
-              boolean dropsIndex = isLast && upToId == toId && requests.omitsFirstBuckets();
-              Removal removal =
-                  new Removal(
-                      requests, subject, toId, writtenByMillis * 1000 + 999, indexed, dropsIndex);
-              CompletableFuture<Void> removed = removal.remove(first);
-              for (long bucket : indexed) {
-                removed =
-                    bucket == first ? removed : removed.thenCompose(done -> removal.remove(bucket));
-              }
-              return removed.thenApply(done -> upToId);
-            });
+            indexed ->
+                new Removal(
+                        requests, subject, toId, writtenByMillis * 1000 + 999, indexed, dropsIndex)
+                    .remove(first, end))
+        .thenCompose(
+            done ->
+                end == last
+                    ? CompletableFuture.completedFuture(toId)
+                    : skipGap(subject, end + 1, last).thenApply(next -> Buckets.firstId(next) - 1));
+  }
+
+  /**
+   * Returns the bucket at which the next call starts. The first bucket after a gap may be
+   * unindexed.
+   */
+  private CompletableFuture<Long> skipGap(Subject subject, long from, long last) {
+    return requests
+        .send(REMOVAL, Cql.SELECT_PARTS, subject.name(), from, Buckets.lastId(from))
+        .thenCompose(
+            rows ->
+                rows.one() != null
+                    ? CompletableFuture.completedFuture(List.of(from))
+                    : reads.nextBuckets(subject, from, last, 1))
+        .thenApply(
+            next -> Math.max(from, next.isEmpty() ? last - MAX_BUCKETS + 1 : next.get(0) - 1));
   }
 
   /**
@@ -56,11 +71,24 @@ record Removals(Requests requests, Reads reads) {
       long micros,
       List<Long> indexed,
       boolean dropsIndex) {
-    CompletableFuture<Void> remove(long bucket) {
+    CompletableFuture<Void> remove(long first, long last) {
+      CompletableFuture<Void> removed = removeBucket(first, true);
+      for (long next = first + 1; next <= last; next++) {
+        long bucket = next;
+        removed = removed.thenCompose(done -> removeBucket(bucket, indexed.contains(bucket)));
+      }
+      return removed;
+    }
+
+    /** An expected bucket gets a tombstone even if it looks empty, because a write may be late. */
+    private CompletableFuture<Void> removeBucket(long bucket, boolean isExpected) {
       return requests
           .send(REMOVAL, Cql.SELECT_PARTS, subject.name(), bucket, toId)
-          .thenCompose(this::removeParts)
-          .thenCompose(removed -> removeRows(bucket));
+          .thenCompose(
+              rows ->
+                  isExpected || rows.remaining() > 0
+                      ? removeParts(rows).thenCompose(removed -> removeRows(bucket))
+                      : CompletableFuture.completedFuture(null));
     }
 
     private CompletableFuture<Void> removeParts(AsyncResultSet rows) {

@@ -14,6 +14,7 @@ import java.util.function.ToLongFunction;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
 /**
@@ -92,7 +93,8 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
         (partition, messages) -> {
           long expiry =
               messages.stream()
-                  .mapToLong(message -> Lifetime.expiryMicros(message.expiresAtMillis()))
+                  .mapToLong(
+                      message -> Lifetime.expiryMicros(EvictedRange.keptUntilMillis(message)))
                   .max()
                   .orElseThrow();
           Subject subject = partition.subject();
@@ -147,7 +149,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
               part.number,
               ByteBuffer.wrap(message.frame(), from, length),
               timestampMicros(message),
-              ttlWithSlack(message.expiresAtMillis(), nowMillis));
+              ttlWithSlack(EvictedRange.keptUntilMillis(message), nowMillis));
         });
   }
 
@@ -188,7 +190,7 @@ record Writes(Requests requests, IndexRows index, long minTimestampMicros) {
               message.id(),
               isLarge ? Buckets.parts(message.frame().length) : ByteBuffer.wrap(message.frame()),
               timestampMicros(message),
-              Lifetime.ttlSeconds(message.expiresAtMillis(), nowMillis)));
+              Lifetime.ttlSeconds(EvictedRange.keptUntilMillis(message), nowMillis)));
     }
     return inserts.size() == 1
         ? inserts.get(0)

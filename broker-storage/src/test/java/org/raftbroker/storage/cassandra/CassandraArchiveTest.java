@@ -300,6 +300,20 @@ final class CassandraArchiveTest {
   }
 
   @Test
+  void removalFindsBucketsWhoseIndexRowsAreLost() {
+    Subject subject = new Subject("removed.unindexed");
+    long lastId = Buckets.firstId(40);
+    for (long id = 1; id < lastId; id += Buckets.BUCKET_IDS) {
+      archive.write(messages(subject, id, id), any -> lastId, 0).join();
+    }
+    assertThat(count("buckets", subject.name(), "bucket >= 0 ALLOW FILTERING")).isZero();
+
+    removeAll(subject, 1, lastId);
+
+    assertThat(count("messages", subject.name(), "bucket >= 0 ALLOW FILTERING")).isZero();
+  }
+
+  @Test
   void removalStepsOverHolesOfAnySize() {
     Subject subject = new Subject("removed.holes");
     write(messages(subject, 5, 5));

@@ -24,6 +24,7 @@ import org.raftbroker.storage.Archive.Durability;
 import org.raftbroker.storage.Archive.Receipt;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.DamagedMessageException;
+import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
 
@@ -181,9 +182,12 @@ final class SimulatedArchive implements Archive {
   private Stream<StoredMessage> visible(Subject subject, long fromId, long toId) {
     return of(subject).tailMap(fromId).values().stream()
         .takeWhile(row -> row.message.id() <= toId)
-        .filter(
-            row -> row.lostUntilNanos <= world.nanos() && !row.message.isExpiredAt(world.millis()))
+        .filter(row -> row.lostUntilNanos <= world.nanos() && isKept(row.message))
         .map(row -> row.message);
+  }
+
+  private boolean isKept(StoredMessage message) {
+    return message.expiresAtMillis() == 0 || world.millis() < EvictedRange.keptUntilMillis(message);
   }
 
   private MessageRange range(Subject subject, long fromId, long toId, int maxBytes) {

@@ -1,0 +1,95 @@
+package org.raftbroker.raft.archive;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.Archive;
+import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * Makes one pass over a shard's subjects, and removes messages from the archive that the log
+ * records as removed already. They reappear when the archive is restored from its own backup.
+ * Blocks.
+ */
+final class RemovalRepair {
+  private static final int SUBJECTS_PER_STEP = 1_000;
+  private static final int CONCURRENT_RANGES = 16;
+
+  private final ShardReader reader;
+  private final ArchiveContext context;
+  private final SubjectCursor subjects;
+  private final List<Range> ranges = new ArrayList<>();
+
+  /** IDs that must not be in the archive. */
+  private record Range(Subject subject, long fromId, long toId) {
+    Range after(long id) {
+      return new Range(subject, id + 1, toId);
+    }
+  }
+
+  RemovalRepair(ShardReader reader, ArchiveContext context) {
+    this.reader = reader;
+    this.context = context;
+    this.subjects = new SubjectCursor(reader);
+  }
+
+  /** Returns false when the pass is over. A failed step can be repeated. */
+  boolean step() {
+    for (int i = 0; i < SUBJECTS_PER_STEP && ranges.size() < CONCURRENT_RANGES; i++) {
+      KnownSubject known = subjects.current();
+      if (known == null) {
+        break;
+      }
+      addRanges(known.subject(), known.state());
+      subjects.advance();
+    }
+    List<CompletableFuture<Range>> remainders = ranges.stream().map(this::repair).toList();
+    for (int i = 0; i < ranges.size(); i++) {
+      ranges.set(i, ArchiveException.join(remainders.get(i)));
+    }
+    ranges.removeIf(range -> range.fromId > range.toId);
+    return !ranges.isEmpty() || subjects.current() != null;
+  }
+
+  /**
+   * The oldest rows have no index entry, so a search starts at each place where they are likely.
+   */
+  private void addRanges(Subject subject, SubjectState state) {
+    long toId = state.archiveRemovedId();
+    long firstUsedId = state.archivedId() - state.archived().messages() + 1;
+    boolean hasRemoved = state.archived().messages() > state.kept().messages();
+    LongStream.of(
+            hasRemoved && !mayRestoreLostHistory() ? 1 : firstUsedId,
+            firstUsedId,
+            Math.max(firstUsedId, toId - Archive.EXHAUSTIVE_IDS + 1))
+        .filter(fromId -> 1 <= fromId && fromId <= toId)
+        .distinct()
+        .forEach(fromId -> ranges.add(new Range(subject, fromId, toId)));
+  }
+
+  /** Returns whether backups from before a recovery still need rows below a subject's first ID. */
+  private boolean mayRestoreLostHistory() {
+    long windowStartMillis = context.nowMillis() - context.config().backupWindow().toMillis();
+    return reader.retention().recoveries().stream()
+        .anyMatch(recovery -> recovery.timeMillis() > windowStartMillis);
+  }
+
+  /** Reads first, because most ranges need no tombstones. Returns the rest of the range. */
+  private CompletableFuture<Range> repair(Range range) {
+    Archive archive = context.archive();
+    long nowMillis = Math.max(reader.lastTimeMillis(), context.nowMillis());
+    return archive
+        .readIntact(range.subject, range.fromId, range.toId, 1)
+        .thenCompose(
+            read ->
+                read.messages().isEmpty()
+                    ? CompletableFuture.completedFuture(read.completeTo())
+                    : archive.remove(range.subject, range.fromId, range.toId, false, nowMillis))
+        .thenApply(range::after);
+  }
+}
