@@ -472,6 +472,20 @@ tests:
               summary: A subject of raftbroker has used three quarters of the int32 IDs
               description: Clients of the original contract receive wrong IDs beyond 2,147,483,647.
               runbook: docs/operations.md#int32-ids-are-running-out
+  - name: "RaftBrokerRetentionPaused: after an hour"
+    interval: 1m
+    input_series:
+      - {series: 'broker_retention_paused{job="raftbroker", instance="n1:1"}', values: '1x70'}
+    alert_rule_test:
+      - {alertname: RaftBrokerRetentionPaused, eval_time: 59m, exp_alerts: []}
+      - alertname: RaftBrokerRetentionPaused
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftbroker}
+            exp_annotations:
+              summary: Retention of raftbroker is still paused after a recovery
+              description: No messages are removed, so the disks fill up.
+              runbook: docs/operations.md#retention-is-paused
   - name: "RaftBrokerBackupOld: until the next backup, and not without any"
     interval: 1m
     input_series:

@@ -223,6 +223,15 @@ groups:
           summary: A subject of {{ $labels.job }} has used three quarters of the int32 IDs
           description: Clients of the original contract receive wrong IDs beyond 2,147,483,647.
           runbook: docs/operations.md#int32-ids-are-running-out
+      - alert: RaftBrokerRetentionPaused
+        expr: max by (job) (broker_retention_paused) > 0
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: Retention of {{ $labels.job }} is still paused after a recovery
+          description: No messages are removed, so the disks fill up.
+          runbook: docs/operations.md#retention-is-paused
       - alert: RaftBrokerVersionSkew
         expr: count by (job) (count by (job, version) (broker_build_info)) > 1
         for: 2h

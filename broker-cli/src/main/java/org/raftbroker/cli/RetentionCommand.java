@@ -7,6 +7,8 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.DeleteRetentionRequest;
 import org.raftbroker.proto.admin.ListRetentionRequest;
+import org.raftbroker.proto.admin.ListRetentionResponse;
+import org.raftbroker.proto.admin.ResumeRetentionRequest;
 import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.SetRetentionResponse;
@@ -80,6 +82,7 @@ final class RetentionCommand {
     if (mayRemove && confirmation.needed(parent.terminal)) {
       confirmation.ask(parent.terminal, "pattern", pattern, "this cannot be undone");
     }
+    warnIfPaused(current(parent.servers()));
     var unused = send(policy, false);
     parent.print("set the policy of " + pattern + ": " + SubjectReport.rules(policy), policy);
   }
@@ -106,16 +109,40 @@ final class RetentionCommand {
 
   @Command(description = "Lists the policies. A subject follows the first one that matches it.")
   void list() throws InterruptedException {
+    ListRetentionResponse retention = current(parent.servers());
+    warnIfPaused(retention);
     parent.print(
-        policies(parent.servers()).stream(),
+        retention.getPoliciesList().stream(),
         "PATTERN,RULES",
         policy -> List.of(policy.getSubjects(), SubjectReport.rules(policy)));
   }
 
   static List<RetentionPolicy> policies(Servers servers) throws InterruptedException {
-    return servers
-        .ask(AdminGrpc.getListRetentionMethod(), ListRetentionRequest.getDefaultInstance())
-        .getPoliciesList();
+    return current(servers).getPoliciesList();
+  }
+
+  private static ListRetentionResponse current(Servers servers) throws InterruptedException {
+    return servers.ask(
+        AdminGrpc.getListRetentionMethod(), ListRetentionRequest.getDefaultInstance());
+  }
+
+  private void warnIfPaused(ListRetentionResponse retention) {
+    if (retention.getPaused()) {
+      parent.terminal.note(
+          "retention is paused after a recovery; check the policies, then run \"brokerctl retention resume\"");
+    }
+  }
+
+  @Command(
+      description = {
+        "Resumes retention after a disaster recovery.",
+        "Correct wrong policies and subject settings first, because messages beyond their limits are then removed."
+      })
+  void resume() throws InterruptedException {
+    var request = ResumeRetentionRequest.getDefaultInstance();
+    parent.print(
+        "resumed retention",
+        parent.servers().change(AdminGrpc.getResumeRetentionMethod(), request, RetryPolicy.ALWAYS));
   }
 
   @Command(

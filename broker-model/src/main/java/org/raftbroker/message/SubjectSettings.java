@@ -7,7 +7,7 @@ package org.raftbroker.message;
  * @param defaultExpirationSeconds for messages without an expiration of their own
  * @param maxBodyBytes longer bodies are refused
  * @param maxMessages only this many of the newest messages are kept
- * @param maxAgeSeconds no message lives longer
+ * @param maxAgeSeconds older messages are removed
  * @param maxBytes only the newest messages are kept, up to about this many bytes together
  */
 public record SubjectSettings(
@@ -28,9 +28,14 @@ public record SubjectSettings(
         maxBytes == 0 ? other.maxBytes : maxBytes);
   }
 
-  /** Returns how many seconds a message lives if its publisher wanted so many; 0: for ever. */
-  public int expirationSeconds(int wanted) {
-    int seconds = wanted == 0 ? defaultExpirationSeconds : wanted;
+  /** Returns a message's lifetime in seconds, given its publisher's request; 0 means unlimited. */
+  public int expirationSeconds(int requested) {
+    return requested == 0 ? defaultExpirationSeconds : requested;
+  }
+
+  /** Returns the lifetime capped by the maximum age, which is the rule below feature level 3. */
+  public int cappedExpirationSeconds(int requested) {
+    int seconds = expirationSeconds(requested);
     if (maxAgeSeconds == 0) {
       return seconds;
     }

@@ -24,6 +24,8 @@ import org.raftbroker.proto.log.LogRetention;
  * @param restoreFloor every new id of every subject is above it; 0 unless the shard was restored,
  *     {@link #UNDECIDED} between a restore by release 1.1 and the next entry
  * @param recoveries the recoveries of this shard, oldest first
+ * @param isPaused whether all removal rules are suspended, from a recovery until an operator
+ *     resumes them
  */
 public record Retention(
     long version,
@@ -31,11 +33,16 @@ public record Retention(
     long changedAtMillis,
     Map<String, Long> floors,
     long restoreFloor,
-    List<Recovery> recoveries) {
+    List<Recovery> recoveries,
+    boolean isPaused) {
 
-  public static final Retention NONE = new Retention(0, List.of(), 0, Map.of(), 0, List.of());
+  public static final Retention NONE =
+      new Retention(0, List.of(), 0, Map.of(), 0, List.of(), false);
 
   public static final long UNDECIDED = -1;
+
+  /** The version of a copy that any version of the original replaces. */
+  public static final long STALE_VERSION = -1;
 
   /** Each publish is compared with all policies. */
   public static final int MAX_POLICIES = 256;
@@ -97,7 +104,8 @@ public record Retention(
     } else {
       changed.add(index, policy);
     }
-    return new Retention(version + 1, changed, changedAtMillis, floors, restoreFloor, recoveries);
+    return new Retention(
+        version + 1, changed, changedAtMillis, floors, restoreFloor, recoveries, isPaused);
   }
 
   /** Returns the next version, without the policy of a pattern. */
@@ -108,17 +116,24 @@ public record Retention(
         changedAtMillis,
         floors,
         restoreFloor,
-        recoveries);
+        recoveries,
+        isPaused);
   }
 
   public Retention withRestoreFloor(long id) {
-    return new Retention(version, policies, changedAtMillis, floors, id, recoveries);
+    return new Retention(version, policies, changedAtMillis, floors, id, recoveries, isPaused);
   }
 
   /** Returns the state after the shard has received another version of the policies. */
   public Retention withPolicies(
-      long newVersion, List<RetentionPolicy> newPolicies, long nowMillis) {
-    return new Retention(newVersion, newPolicies, nowMillis, floors, restoreFloor, recoveries);
+      long newVersion, List<RetentionPolicy> newPolicies, boolean pauses, long nowMillis) {
+    return new Retention(
+        newVersion, newPolicies, nowMillis, floors, restoreFloor, recoveries, pauses);
+  }
+
+  /** Returns the next version, which is not paused. */
+  public Retention resumed() {
+    return withPolicies(version + 1, policies, false, changedAtMillis);
   }
 
   /** Returns the state after a recovery. All floors rise, because lost subjects started there. */
@@ -131,7 +146,8 @@ public record Retention(
         changedAtMillis,
         raised,
         restoreFloor + recovery.skippedIds(),
-        Stream.concat(recoveries.stream(), Stream.of(recovery)).toList());
+        Stream.concat(recoveries.stream(), Stream.of(recovery)).toList(),
+        isPaused);
   }
 
   /**
@@ -195,7 +211,8 @@ public record Retention(
     }
     return raised.size() > MAX_FLOORS
         ? null
-        : new Retention(version, policies, changedAtMillis, raised, restoreFloor, recoveries);
+        : new Retention(
+            version, policies, changedAtMillis, raised, restoreFloor, recoveries, isPaused);
   }
 
   /** Returns whether {@link #withFloor} could merge all floors if every policy added its own. */
@@ -220,7 +237,8 @@ public record Retention(
             ? raised
             : Map.of(SubjectPattern.ALL.toString(), Collections.max(raised.values())),
         restoreFloor,
-        recoveries);
+        recoveries,
+        isPaused);
   }
 
   public LogRetention toProto() {
@@ -231,6 +249,7 @@ public record Retention(
         .putAllFloors(floors)
         .setRestoreFloor(restoreFloor)
         .addAllRecoveries(recoveries.stream().map(Recovery::toProto).toList())
+        .setPaused(isPaused)
         .build();
   }
 
@@ -241,6 +260,7 @@ public record Retention(
         proto.getChangedAtMillis(),
         proto.getFloorsMap(),
         proto.getRestoreFloor(),
-        proto.getRecoveriesList().stream().map(Recovery::of).toList());
+        proto.getRecoveriesList().stream().map(Recovery::of).toList(),
+        proto.getPaused());
   }
 }

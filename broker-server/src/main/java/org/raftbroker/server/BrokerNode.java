@@ -332,6 +332,7 @@ public final class BrokerNode {
         () -> sharedStorage == null ? List.of() : sharedStorage.shards(),
         () -> sharedStorage != null && sharedStorage.isUnderReplicated());
     metrics.watchInt32Limit(int32Limit::approaches);
+    metrics.watchRetention(sweepers::isPaused);
     metrics.watchClock(clock::skewMillis);
     metrics.watchCertificate(() -> certificates == null ? Instant.MAX : certificates.expires());
     watch("grpc", grpc.connections());

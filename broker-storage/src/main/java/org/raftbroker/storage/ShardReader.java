@@ -119,7 +119,7 @@ public interface ShardReader extends GroupView {
    */
   List<AgingSubject> aging(long afterNumber, int limit);
 
-  /** A subject with messages up to {@code upToId} that may outlive its maximum age. */
+  /** A subject whose maximum age needs purges: below feature level 3, only up to {@code upToId}. */
   record AgingSubject(Subject subject, long number, long upToId) {}
 
   record KnownSubject(Subject subject, SubjectState state, SubjectSettings settings) {}

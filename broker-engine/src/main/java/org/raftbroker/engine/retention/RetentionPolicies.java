@@ -4,7 +4,6 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
@@ -40,9 +39,14 @@ public record RetentionPolicies(
   private static final int MAX_ATTEMPTS = 20;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
-  /** Returns the policies in the order in which they apply. */
-  public CompletableFuture<List<RetentionPolicy>> list() {
-    return read(0).thenApply(Retention::policies);
+  /** Returns the cluster's policies, and whether they are paused. */
+  public CompletableFuture<Retention> current() {
+    return read(0);
+  }
+
+  /** Ends the pause that follows a disaster recovery. Idempotent. */
+  public CompletableFuture<Void> resume() {
+    return change(MAX_ATTEMPTS, Retention::resumed);
   }
 
   private CompletableFuture<Retention> read(int shard) {
@@ -116,7 +120,8 @@ public record RetentionPolicies(
   private CompletableFuture<Boolean> write(int shard, Retention retention) {
     return shards
         .get(shard)
-        .submit(new ReplaceRetention(retention.version(), retention.policies()))
+        .submit(
+            new ReplaceRetention(retention.version(), retention.policies(), retention.isPaused()))
         .thenApply(done -> done != 0);
   }
 

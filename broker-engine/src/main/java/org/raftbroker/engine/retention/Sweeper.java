@@ -65,6 +65,7 @@ final class Sweeper {
   private volatile boolean isCollecting;
   private volatile boolean mustWalk = true;
   private volatile long version;
+  private volatile boolean isPaused;
 
   private final Queue<Subject> due = new ArrayDeque<>();
   private long collectedNanos;
@@ -81,6 +82,10 @@ final class Sweeper {
   void start() {
     collectedNanos = thread.nanoTime();
     later(thread.tasks().register("retention", shard.number()), PERIOD);
+  }
+
+  boolean isPaused() {
+    return isPaused;
   }
 
   void onChanged(Changes changes) {
@@ -120,8 +125,9 @@ final class Sweeper {
   /** Proposes one page of subjects, and returns the pause before the next step. */
   private CompletableFuture<Duration> step() {
     Retention retention = shard.leads() ? reader.retention() : Retention.NONE;
+    isPaused = retention.isPaused();
     isCollecting = retention.policies().stream().anyMatch(RetentionPolicy::removeSettled);
-    if (retention.policies().isEmpty()) {
+    if (retention.policies().isEmpty() || retention.isPaused()) {
       mustWalk = true;
       walk = null;
       settled.clear();

@@ -28,6 +28,11 @@ public final class Sweepers implements ApplyListener, AutoCloseable {
     shards.watch(shard -> byShard.get(shard.number()).start());
   }
 
+  /** Returns whether retention is paused in a shard that this node leads. */
+  public boolean isPaused() {
+    return byShard.stream().anyMatch(Sweeper::isPaused);
+  }
+
   @Override
   public void onChanged(int shard, Changes changes) {
     byShard.get(shard).onChanged(changes);

@@ -442,7 +442,9 @@ public final class Applier {
     if (replace.version() <= retention.version()) {
       return NOT_DONE;
     }
-    retention = retention.withPolicies(replace.version(), replace.policies(), nowMillis);
+    retention =
+        retention.withPolicies(
+            replace.version(), replace.policies(), replace.isPaused(), nowMillis);
     return answer(1);
   }
 
@@ -496,7 +498,13 @@ public final class Applier {
     SubjectSettings settings = retention.limits(subject, settings(subject));
     long id = Math.incrementExact(state.lastId());
     int checksum = MessageFrame.checksum(state.head().checksum(), id, message.body());
-    int expirationSeconds = settings.expirationSeconds(message.expirationSeconds());
+    int expirationSeconds =
+        sweepsMaxAge()
+            ? settings.expirationSeconds(message.expirationSeconds())
+            : settings.cappedExpirationSeconds(message.expirationSeconds());
+    if (sweepsMaxAge() && settings.maxAgeSeconds() > 0 && agingId(subject) == 0) {
+      aging.put(subject, id);
+    }
     long expiresAt =
         expirationSeconds == 0 ? 0 : nowMillis + Duration.ofSeconds(expirationSeconds).toMillis();
     byte[] frame =
@@ -509,9 +517,18 @@ public final class Applier {
     keep(
         subject,
         appended,
-        limits.obeyed(subject, settings, appended, state.kept().publishedBytes()));
+        limits.obeyed(subject, enforced(settings), appended, state.kept().publishedBytes()));
     backlog.addMessage(subject, state, id, frame.length);
     return id;
+  }
+
+  /** Returns whether the maximum age is enforced only by purges, so that it can still be raised. */
+  private boolean sweepsMaxAge() {
+    return view.level() >= FeatureLevel.ISOLATION;
+  }
+
+  private SubjectSettings enforced(SubjectSettings settings) {
+    return retention.isPaused() ? SubjectSettings.DEFAULT : settings;
   }
 
   /** Stores a state from which a purge or a limit may have removed messages. */
@@ -644,13 +661,14 @@ public final class Applier {
     }
     SubjectSettings before = settings(subject);
     SubjectSettings after = update.settings().appliedTo(before);
-    int maxAge = after.maxAgeSeconds();
+    SubjectSettings effective = retention.limits(subject, after);
+    int maxAge = (sweepsMaxAge() ? effective : after).maxAgeSeconds();
     if (maxAge == 0) {
       aging.put(subject, 0L);
     } else if (before.maxAgeSeconds() == 0 || maxAge < before.maxAgeSeconds()) {
       aging.put(subject, state.lastId());
     }
-    keep(subject, state, limits.obeyed(subject, retention.limits(subject, after), state));
+    keep(subject, state, limits.obeyed(subject, enforced(effective), state));
     return set(subject, after);
   }
 
@@ -676,7 +694,8 @@ public final class Applier {
   private void endAging(Subject subject, SubjectState state) {
     long agingId = agingId(subject);
     boolean hasMaxAge = retention.limits(subject, settings(subject)).maxAgeSeconds() > 0;
-    if (agingId != 0 && (agingId < state.firstId() || !hasMaxAge)) {
+    long lastAgingId = sweepsMaxAge() ? state.lastId() : agingId;
+    if (agingId != 0 && (lastAgingId < state.firstId() || !hasMaxAge)) {
       aging.put(subject, 0L);
     }
   }
@@ -685,7 +704,7 @@ public final class Applier {
   private void retain(Subject subject) {
     SubjectState state = known(subject);
     RetentionPolicy policy = retention.policy(subject);
-    if (state == null || policy == null) {
+    if (state == null || policy == null || retention.isPaused()) {
       return;
     }
     // The store must have all rows that this entry deletes at once.
@@ -704,6 +723,9 @@ public final class Applier {
             subject, own.orElse(policy.limits()), limits.purged(subject, state, plan.upToId()));
     if (after.firstId() > state.firstId()) {
       keep(subject, state, backlog.addSubject(subject, after));
+      if (sweepsMaxAge()) {
+        endAging(subject, after);
+      }
     }
     if (isStored && removesLocally() && after.firstId() > after.lastId() && after.isRemovalDue()) {
       removeAll(subject, subject(subject));

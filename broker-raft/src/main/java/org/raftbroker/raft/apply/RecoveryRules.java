@@ -61,8 +61,8 @@ public final class RecoveryRules {
   }
 
   /**
-   * Skips IDs, pauses all groups and starts a new incarnation of the archive. It also raises the
-   * feature level, because older releases would ignore the skipped IDs.
+   * Skips IDs, pauses groups and retention, and starts a new incarnation of the archive. It also
+   * raises the feature level, because older releases would ignore the skipped IDs.
    *
    * @param range the subjects that the shard keeps; the store may be from before a split
    * @param newMap the cluster map for shard 0; null for other shards
@@ -90,12 +90,13 @@ public final class RecoveryRules {
           new VersionedMap(
               Math.max(view.clusterMap().version() + 1, recovery.timeMillis()),
               newMap.asReadOnlyByteBuffer());
-      retention =
-          retention.withPolicies(
-              Math.max(retention.version() + 1, recovery.timeMillis()),
-              retention.policies(),
-              retention.changedAtMillis());
     }
+    long version =
+        newMap == null
+            ? Retention.STALE_VERSION
+            : Math.max(retention.version() + 1, recovery.timeMillis());
+    retention =
+        retention.withPolicies(version, retention.policies(), true, retention.changedAtMillis());
     view.groups("", Group.MAX_COUNT).forEach(group -> groups.replace(group.name(), paused(group)));
     return changes();
   }

@@ -229,9 +229,14 @@ public sealed interface Command {
   }
 
   /** Replaces the retention policies by a higher version. Returns 1; 0 if it is not higher. */
-  record ReplaceRetention(long version, List<RetentionPolicy> policies) implements SingleCommand {
+  record ReplaceRetention(long version, List<RetentionPolicy> policies, boolean isPaused)
+      implements SingleCommand {
     public ReplaceRetention {
       policies = List.copyOf(policies);
+    }
+
+    public ReplaceRetention(long version, List<RetentionPolicy> policies) {
+      this(version, policies, false);
     }
 
     @Override

@@ -240,6 +240,7 @@ public final class CommandCodec {
     } else if (command instanceof ReplaceRetention replace) {
       proto
           .getReplaceRetentionBuilder()
+          .setPaused(replace.isPaused())
           .setVersion(replace.version())
           .addAllPolicies(replace.policies().stream().map(RetentionPolicy::toProto).toList());
     } else if (command instanceof ApplyRetention apply) {
@@ -347,7 +348,8 @@ public final class CommandCodec {
       case REPLACE_RETENTION -> {
         var replace = known(proto.getReplaceRetention());
         replace.getPoliciesList().forEach(policy -> known(known(policy).getLimits()));
-        yield new ReplaceRetention(replace.getVersion(), Retention.of(replace).policies());
+        yield new ReplaceRetention(
+            replace.getVersion(), Retention.of(replace).policies(), replace.getPaused());
       }
       case APPLY_RETENTION ->
           new ApplyRetention(

@@ -1,8 +1,10 @@
 package org.raftbroker.raft.ratis;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -14,108 +16,145 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.PurgeSubject;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.AgingSubject;
-import org.raftbroker.storage.StoreException;
+import org.raftbroker.storage.SubjectState;
 
 /**
- * Purges messages that are older than their subject's maximum age but do not expire by themselves,
- * because they were published before that age was set. Each call purges what the searches of
- * earlier calls have found. Once those searches are over, it begins new ones for the next subjects.
- * Only the leader's calls have an effect, and it does not matter with which subject they begin.
+ * Purges messages that are older than their subject's maximum age. The leader makes repeated passes
+ * over the subjects that have both a maximum age and messages. A slow archive delays the purges,
+ * but does not hold up other shards.
  *
- * <p>Nothing waits for a search, because it queries the archive a dozen times or more, one after
- * the other. While the archive is slow or down, old messages stay a little longer.
- *
- * <p>Only touched on the maintenance thread.
+ * <p>Only used on one thread.
  */
 final class AgeLimit {
-  private static final int SUBJECTS_AT_A_TIME = 20;
+  private static final int PAGE_SUBJECTS = 1_000;
+  private static final int CONCURRENT_SEARCHES = 16;
   private static final long SEARCH_TIMEOUT_MILLIS = 60_000;
-  private static final long PURGE_TIMEOUT_MILLIS = 500;
+  private static final long SEARCH_WAIT_MILLIS = 200;
+  private static final long PURGE_TIMEOUT_MILLIS = 10_000;
+
+  // The pause after a pass grows with its cost. A search may query the archive dozens of times.
+  private static final Duration PAUSE_PER_SUBJECT = Duration.ofNanos(200_000);
+  private static final Duration PAUSE_PER_SEARCH = Duration.ofMillis(20);
+  private static final Duration MAX_PAUSE = Duration.ofHours(1);
+
+  // The cutoff advances in steps, so that one purge covers many messages of a busy subject.
+  private static final int STEPS_PER_MAX_AGE = 16;
+  private static final long MAX_STEP_MILLIS = 60_000;
 
   private final ReplicatedShard shard;
+  private final ShardReader reader;
   private final LongSupplier clockMillis;
-  private final Deque<Search> searches = new ArrayDeque<>();
+  private final Queue<AgingSubject> page = new ArrayDeque<>();
+  private final Queue<Search> searches = new ArrayDeque<>();
   private long lastNumber;
-
-  // Rethrown while the next searches run, because starting a search is not yet a success.
-  private @Nullable ExecutionException searchFailure;
+  private long pauseNanos;
+  private long nextPassNanos = System.nanoTime();
+  // A failed search does not stop its pass. It is reported until a whole pass has succeeded.
+  private @Nullable ExecutionException passFailure;
+  private @Nullable ExecutionException lastFailure;
 
   /**
-   * @param maxAgeSeconds the age that was searched for; if the setting has changed since, the
-   *     result is ignored
+   * @param maxAgeSeconds the limit at the start; the result is ignored if it has changed since
    * @param firstId the first message that is not too old
    */
-  private record Search(AgingSubject aging, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
+  private record Search(Subject subject, int maxAgeSeconds, CompletableFuture<Long> firstId) {}
 
   AgeLimit(ReplicatedShard shard, LongSupplier clockMillis) {
     this.shard = shard;
+    this.reader = shard.reader();
     this.clockMillis = clockMillis;
   }
 
-  void enforce() throws InterruptedException, ExecutionException, TimeoutException {
-    while (!searches.isEmpty() && searches.peek().firstId().isDone()) {
-      purge(searches.remove());
+  /** Does a bounded amount of work, and returns whether more can be done at once. */
+  boolean step() throws InterruptedException, ExecutionException, TimeoutException {
+    if (!shard.leads() || reader.retention().isPaused()) {
+      page.clear();
+      searches.clear();
+      return false;
     }
-    if (searches.isEmpty()) {
-      searchNext();
+    boolean hasMore = (!page.isEmpty() || !searches.isEmpty() || readPage()) && sweep();
+    if (!hasMore && lastFailure != null) {
+      throw lastFailure;
     }
-    if (searchFailure != null && !searches.isEmpty()) {
-      throw searchFailure;
-    }
-    searchFailure = null;
+    return hasMore;
   }
 
-  private void searchNext() {
-    List<AgingSubject> subjects;
-    try {
-      subjects = shard.reader().aging(lastNumber, SUBJECTS_AT_A_TIME);
-    } catch (StoreException e) {
-      return; // not serving: another replica leads by now
+  /** Returns false between two passes. */
+  private boolean readPage() {
+    if (System.nanoTime() - nextPassNanos < 0) {
+      return false;
     }
-    for (AgingSubject aging : subjects) {
-      lastNumber = aging.number();
-      searches.add(search(aging));
-    }
-    if (subjects.size() < SUBJECTS_AT_A_TIME) {
+    List<AgingSubject> subjects = reader.aging(lastNumber, PAGE_SUBJECTS);
+    if (subjects.isEmpty()) {
+      nextPassNanos =
+          System.nanoTime() + (passFailure == null ? Math.min(pauseNanos, MAX_PAUSE.toNanos()) : 0);
+      lastFailure = passFailure;
+      passFailure = null;
+      pauseNanos = 0;
       lastNumber = 0;
+      return false;
     }
+    page.addAll(subjects);
+    lastNumber = subjects.get(subjects.size() - 1).number();
+    return true;
   }
 
-  private Search search(AgingSubject aging) {
-    Subject subject = aging.subject();
-    int maxAgeSeconds = shard.reader().limits(subject).maxAgeSeconds();
-    long timeMillis = clockMillis.getAsLong() - TimeUnit.SECONDS.toMillis(maxAgeSeconds);
-    return new Search(
-        aging,
-        maxAgeSeconds,
-        // Without a maximum age, its policy was changed since.
-        maxAgeSeconds == 0
-            ? CompletableFuture.completedFuture(1L)
-            : shard
-                .firstIdAtOrAfter(subject, timeMillis)
-                .orTimeout(SEARCH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS));
+  /** Returns false if searches are still running. */
+  private boolean sweep() throws InterruptedException, ExecutionException, TimeoutException {
+    List<PurgeSubject> purges = new ArrayList<>();
+    while (!page.isEmpty() && searches.size() < CONCURRENT_SEARCHES) {
+      examine(page.remove().subject(), purges);
+    }
+    collectSearches(purges);
+    CompletableFuture.allOf(purges.stream().map(shard::propose).toArray(CompletableFuture[]::new))
+        .get(PURGE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+    return searches.isEmpty();
   }
 
-  private void purge(Search search)
-      throws InterruptedException, ExecutionException, TimeoutException {
-    ShardReader reader = shard.reader();
-    Subject subject = search.aging().subject();
-    long firstId;
-    try {
-      firstId = search.firstId().get();
-      searchFailure = null;
-    } catch (ExecutionException e) {
-      searchFailure = e;
+  private void examine(Subject subject, List<PurgeSubject> purges) {
+    pauseNanos += PAUSE_PER_SUBJECT.toNanos();
+    SubjectState state = reader.split().range().contains(subject) ? reader.subject(subject) : null;
+    if (state == null) {
       return;
     }
-    long keptFrom = reader.firstId(subject);
-    boolean isOver = search.aging().upToId() < keptFrom;
-    boolean isWanted = reader.limits(subject).maxAgeSeconds() == search.maxAgeSeconds();
-    if (isWanted && (firstId > keptFrom || isOver || search.maxAgeSeconds() == 0)) {
-      var unused =
-          shard
-              .propose(new PurgeSubject(subject, firstId - 1))
-              .get(PURGE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+    int maxAgeSeconds = reader.limits(subject).maxAgeSeconds();
+    if (maxAgeSeconds == 0 || state.firstId() > state.lastId()) {
+      purges.add(new PurgeSubject(subject, 0)); // only removes the subject from the index
+      return;
+    }
+    long maxAgeMillis = TimeUnit.SECONDS.toMillis(maxAgeSeconds);
+    long stepMillis = Math.min(maxAgeMillis / STEPS_PER_MAX_AGE, MAX_STEP_MILLIS);
+    long cutoffMillis = (clockMillis.getAsLong() - maxAgeMillis) / stepMillis * stepMillis;
+    if (state.head().millis() < cutoffMillis) {
+      purges.add(new PurgeSubject(subject, state.lastId()));
+    } else if (state.createdAtMillis() < cutoffMillis) {
+      pauseNanos += PAUSE_PER_SEARCH.toNanos();
+      searches.add(
+          new Search(
+              subject,
+              maxAgeSeconds,
+              shard
+                  .firstIdAtOrAfter(subject, cutoffMillis)
+                  .orTimeout(SEARCH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)));
+    }
+  }
+
+  private void collectSearches(List<PurgeSubject> purges) throws InterruptedException {
+    while (!searches.isEmpty()) {
+      Search search = searches.remove();
+      try {
+        long firstId = search.firstId.get(SEARCH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+        if (firstId > reader.firstId(search.subject)
+            && reader.limits(search.subject).maxAgeSeconds() == search.maxAgeSeconds) {
+          purges.add(new PurgeSubject(search.subject, firstId - 1));
+        }
+      } catch (TimeoutException stillRunning) {
+        searches.add(search);
+        return;
+      } catch (ExecutionException e) {
+        passFailure = e;
+        lastFailure = e;
+      }
     }
   }
 }

@@ -131,6 +131,11 @@ final class ShardMaintenance implements AutoCloseable {
         once(parts -> parts.leadership.check()));
     repeat("shard-maintenance", PERIOD_MILLIS, STEP_TIMEOUT, once(ShardMaintenance::maintain));
     repeat("removal", PERIOD_MILLIS, STEP_TIMEOUT, this::remove);
+    repeat(
+        "max-age",
+        PERIOD_MILLIS,
+        STEP_TIMEOUT,
+        parts -> parts.replica.isIntact() && parts.ageLimit.step());
     repeat("splits", PERIOD_MILLIS, STEP_TIMEOUT, parts -> parts.splits.step(wanted.get()));
     repeat("snapshots", SNAPSHOT_PERIOD_MILLIS, FILE_TIMEOUT, once(this::limitLog));
     repeat(
@@ -157,13 +162,9 @@ final class ShardMaintenance implements AutoCloseable {
     };
   }
 
-  private static void maintain(Parts parts)
-      throws InterruptedException, ExecutionException, TimeoutException {
+  private static void maintain(Parts parts) {
     parts.replica.log.leaderlessMillis(); // measures the time only if called regularly
     parts.moves.reconcile();
-    if (parts.replica.isIntact() && parts.replica.log.leads()) {
-      parts.ageLimit.enforce();
-    }
   }
 
   /** Divides disk and memory for logs among the replicas that are here; other shards need none. */

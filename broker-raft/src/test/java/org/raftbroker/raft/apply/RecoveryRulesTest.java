@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.group.Group;
 import org.raftbroker.group.Progress;
+import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -23,6 +24,7 @@ import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.retention.Recovery;
+import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ArchiveQuery;
 import org.raftbroker.storage.EvictedRange;
@@ -107,11 +109,41 @@ final class RecoveryRulesTest {
     apply(new Command.ReserveIds(ORDERS, 7));
     nowMillis += HOUR;
     recover(DEFAULT);
+    resumeRetention();
 
     apply(new Command.ApplyRetention(List.of(ORDERS), List.of()));
 
     assertThat(store.reader().subject(ORDERS)).isNull();
     assertThat(publish(ORDERS)).isEqualTo(SKIP + 8);
+  }
+
+  @Test
+  void retentionRemovesNothingUntilItIsResumed() {
+    apply(new Command.RaiseLevel(FeatureLevel.ISOLATION));
+    var limits = new SubjectSettings(0, 0, 1, 60, 0);
+    apply(
+        new Command.ReplaceRetention(
+            1, List.of(new RetentionPolicy(SubjectPattern.ALL, limits, false, 0))));
+    publish(ORDERS);
+    recover(DEFAULT);
+    long id = publish(ORDERS);
+    nowMillis += HOUR;
+
+    apply(new Command.ApplyRetention(List.of(ORDERS)));
+    apply(new Command.Expire(100));
+
+    assertThat(store.reader().read(ORDERS, 1, 1 << 20)).hasSize(2);
+
+    resumeRetention();
+    apply(new Command.ApplyRetention(List.of(ORDERS)));
+
+    assertThat(store.reader().firstId(ORDERS)).isEqualTo(id + 1);
+    assertThat(store.reader().aging(0, 1)).isEmpty();
+  }
+
+  private void resumeRetention() {
+    Retention resumed = store.reader().retention().resumed();
+    apply(new Command.ReplaceRetention(resumed.version(), resumed.policies(), resumed.isPaused()));
   }
 
   @Test

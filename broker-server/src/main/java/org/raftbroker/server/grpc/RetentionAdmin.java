@@ -14,6 +14,8 @@ import org.raftbroker.proto.admin.DeleteRetentionRequest;
 import org.raftbroker.proto.admin.DeleteRetentionResponse;
 import org.raftbroker.proto.admin.ListRetentionRequest;
 import org.raftbroker.proto.admin.ListRetentionResponse;
+import org.raftbroker.proto.admin.ResumeRetentionRequest;
+import org.raftbroker.proto.admin.ResumeRetentionResponse;
 import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.SetRetentionResponse;
 import org.raftbroker.retention.RetentionPolicy;
@@ -29,7 +31,8 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
     return admin
         .audited(AdminGrpc.getSetRetentionMethod(), this::set)
         .unary(AdminGrpc.getListRetentionMethod(), this::list)
-        .audited(AdminGrpc.getDeleteRetentionMethod(), this::delete);
+        .audited(AdminGrpc.getDeleteRetentionMethod(), this::delete)
+        .audited(AdminGrpc.getResumeRetentionMethod(), this::resume);
   }
 
   private CompletableFuture<SetRetentionResponse> set(Caller caller, SetRetentionRequest request) {
@@ -60,11 +63,12 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
       Caller caller, ListRetentionRequest request) {
     List<SubjectPattern> visible = caller.visible();
     return policies
-        .list()
+        .current()
         .thenApply(
-            all -> {
-              ListRetentionResponse.Builder response = ListRetentionResponse.newBuilder();
-              for (RetentionPolicy policy : all) {
+            retention -> {
+              ListRetentionResponse.Builder response =
+                  ListRetentionResponse.newBuilder().setPaused(retention.isPaused());
+              for (RetentionPolicy policy : retention.policies()) {
                 SubjectPattern subjects = policy.subjects();
                 if (visible.stream().anyMatch(subjects::overlaps)) {
                   response
@@ -86,5 +90,11 @@ record RetentionAdmin(RetentionPolicies policies, Duration idempotencyWindow) {
     return policies
         .delete(subjects)
         .thenApply(done -> DeleteRetentionResponse.getDefaultInstance());
+  }
+
+  private CompletableFuture<ResumeRetentionResponse> resume(
+      Caller caller, ResumeRetentionRequest request) {
+    caller.require(Action.ADMINISTER, SubjectPattern.ALL);
+    return policies.resume().thenApply(done -> ResumeRetentionResponse.getDefaultInstance());
   }
 }

@@ -294,6 +294,13 @@ public final class BrokerMetrics
         .register(registry);
   }
 
+  /** Adds whether retention is paused in a shard that this node leads. Call once. */
+  public void watchRetention(BooleanSupplier isPaused) {
+    Gauge.builder("broker.retention.paused", () -> isPaused.getAsBoolean() ? 1 : 0)
+        .description("1 if retention is paused after a recovery in a shard that this node leads")
+        .register(registry);
+  }
+
   /** Returns all metrics with their current values. Any thread. */
   public String scrape() {
     return registry.scrape(CONTENT_TYPE);

@@ -1,5 +1,8 @@
 package org.raftbroker.systemtests;
 
+import org.raftbroker.proto.admin.DeleteRetentionRequest;
+import java.util.stream.IntStream;
+import org.raftbroker.proto.admin.SetRetentionRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status.Code;
@@ -92,8 +95,29 @@ class SubjectsTest {
     assertThat(publish(cluster, 3, subject, "m6")).isEqualTo(6);
   }
 
-  @Test
-  void whatIsPurgedOrDeletedIsGoneEverywhere(LocalCluster cluster) {
+  /** The maximum age used to become each message's expiration, so raising it saved nothing. */
+ @Test void maximumAgeRemovesMessagesOfManySubjectsWithoutGivingThemAnExpiration(LocalCluster cluster) {
+  setMaxAge(cluster, "subjects.swept.>", 3_600);
+  List<String> subjects = IntStream.range(0, 50).mapToObj(i -> "subjects.swept." + i).toList();
+  subjects.forEach(subject -> publish(cluster, 1, subject, "old"));
+  var first = FetchRequest.newBuilder().setSubject(subjects.get(0)).setId(1).build();
+  assertThat(cluster.client(1).broker(PATIENCE).fetch(first).getExpiresAtMillis()).isZero();
+
+  setMaxAge(cluster, "subjects.swept.>", 2);
+
+  Awaitility.await("a subject that stays busy loses its old messages").atMost(PATIENCE).until(() -> {
+     publish(cluster, 1, subjects.get(0), "new");
+     return describe(cluster, 1, subjects.get(0)).getFirstId() > 3; });
+  Awaitility.await("all subjects are empty").atMost(PATIENCE).until(() -> subjects.stream().allMatch(subject -> describe(cluster, 1, subject).getMessages() == 0));
+  admin(cluster, 1).deleteRetention(DeleteRetentionRequest.newBuilder().setSubjects("subjects.swept.>").build());
+ }
+
+ private static void setMaxAge(LocalCluster cluster, String pattern, int seconds) {
+  var request = SetRetentionRequest.newBuilder();
+  request.getPolicyBuilder().setSubjects(pattern).getLimitsBuilder().setMaxAgeSeconds(seconds);
+  admin(cluster, 1).setRetention(request.build()); }
+
+ @Test void whatIsPurgedOrDeletedIsGoneEverywhere(LocalCluster cluster) {
     String subject = "subjects.gone.a";
     publish(cluster, 1, "subjects.gone.b", "stays");
     for (int i = 1; i <= 5; i++) {

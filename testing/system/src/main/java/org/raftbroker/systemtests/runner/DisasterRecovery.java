@@ -1,5 +1,6 @@
 package org.raftbroker.systemtests.runner;
 
+import org.raftbroker.proto.admin.ListRetentionRequest;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -84,7 +85,8 @@ final class DisasterRecovery {
       case MISTAKEN_PURGE -> purge();
     }
     verifyGroup();
-    mustSurvive.addAll(publishEvents("after the recovery"));
+ resumeRetention(disaster);
+ mustSurvive.addAll(publishEvents("after the recovery"));
     awaitEvicted();
     verifyMessages();
     testbed.brokerctl().run("backup", "create", backups);
@@ -254,7 +256,13 @@ final class DisasterRecovery {
         "the group's backlog is empty", () -> groups.describe(GROUP).join().getBacklog() == 0);
   }
 
-  /** Receives the next job of every subject, and then settles them. */
+  private void resumeRetention(Disaster disaster) throws IOException, InterruptedException {
+ List<FetchRequest> settled = JOBS.stream().map(subject -> FetchRequest.newBuilder().setSubject(subject).setId(3).build()).toList();
+ report.require(disaster == Disaster.QUORUM_LOST || testbed.nodeClients().get(clientNode - 1).admin(Wait.BOUND).listRetention(ListRetentionRequest.getDefaultInstance()).getPaused(), "retention is not paused after the restore");
+ testbed.brokerctl().run("retention", "resume");
+ Wait.until("retention has removed the settled jobs", () -> settled.stream().allMatch(key -> fetch(key).isEmpty())); }
+
+ /** Receives the next job of every subject, and then settles them. */
   private void work(String expectedBody, Function<ReceivedMessage, CompletableFuture<Void>> settle)
       throws InterruptedException {
     List<ReceivedMessage> jobs = new ArrayList<>();
