@@ -43,6 +43,8 @@ final class Connection implements AutoCloseable {
   private volatile @Nullable String replicationShortfall;
   private volatile boolean isStarting = true;
 
+  // Only used on the connecting thread.
+  private @Nullable KeyspaceOwner verifiedOwner;
   // Guarded by this.
   private boolean closed;
 
@@ -148,16 +150,23 @@ final class Connection implements AutoCloseable {
   }
 
   private Connected verify(Schema schema, KeyspaceOwner expected) {
+    Connected before = connected;
     int version;
     try {
-      version = schema.requireTables();
-      schema.requireOwner(expected.archiveId(), expected.claim() == KeyspaceOwner.Claim.OPTIONAL);
+      if (before != null
+          && expected.equals(verifiedOwner)
+          && expected.claim() == KeyspaceOwner.Claim.RECORDED) {
+        version = schema.renewClaim(expected.archiveId(), before.version);
+      } else {
+        version = schema.requireTables();
+        schema.requireOwner(expected.archiveId(), expected.claim() == KeyspaceOwner.Claim.OPTIONAL);
+        verifiedOwner = expected;
+      }
     } catch (ArchiveException foreign) {
       connected = null; // the contact points may lead to another Cassandra by now
       throw foreign;
     }
     replicationShortfall = schema.replicationShortfall(expected.localCopies());
-    Connected before = connected;
     return before != null && before.version == version
         ? before
         : new Connected(

@@ -69,6 +69,30 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
   }
 
+  /**
+   * Checks a keyspace that this session has just known to be ours, and rewrites its owner and
+   * version if they are lost. A change of Cassandra's topology or replication can lose any row.
+   * Blocks.
+   *
+   * @return the version of the tables
+   */
+  int renewClaim(String archiveId, int knownVersion) {
+    int version = requireTables();
+    if (!archiveId.equals(owner())) {
+      if (tables().contains(OWNER_TABLE)) {
+        run(statements().insertOwner(archiveId));
+      }
+      requireOwner(archiveId, false);
+      log.atWarn()
+          .addKeyValue("keyspace", config.keyspace())
+          .log("Cassandra lost the keyspace's owner row, which has been rewritten");
+    }
+    if (version < knownVersion) {
+      run(statements().insertVersion(knownVersion));
+    }
+    return Math.max(version, knownVersion);
+  }
+
   private @Nullable String owner() {
     String cql = "SELECT archive_id FROM " + in(OWNER_TABLE) + " WHERE name = ?";
     Row row = tables().contains(OWNER_TABLE) ? session.execute(cql, ROW_NAME).one() : null;

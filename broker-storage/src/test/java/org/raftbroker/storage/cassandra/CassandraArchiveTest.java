@@ -1,6 +1,7 @@
 package org.raftbroker.storage.cassandra;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.raftbroker.storage.cassandra.Messages.NEVER;
 import static org.raftbroker.storage.cassandra.Messages.message;
 import static org.raftbroker.storage.cassandra.Messages.messages;
@@ -299,6 +300,31 @@ final class CassandraArchiveTest {
     }
   }
 
+  /** Cassandra nodes that joined without streaming lost these rows, which stopped the archive. */
+  @Test
+  void aConnectedNodeRewritesLostOwnerAndVersionRows(CassandraServer server) {
+    CassandraConfig own = server.config();
+    var owner = new KeyspaceOwner("renewed", KeyspaceOwner.Claim.RECORDED, 1);
+    try (CassandraArchive connected =
+        CassandraArchive.connect(own, () -> owner, SystemScheduler.create("test", 1))) {
+      connected
+          .schema()
+          .lines()
+          .filter(line -> !line.startsWith("GRANT"))
+          .forEach(session::execute);
+      connected.claim("renewed", false).join();
+
+      for (String table : List.of(own.keyspace() + ".owner", own.keyspace() + ".schema_version")) {
+        session.execute("TRUNCATE " + table);
+
+        await()
+            .atMost(Duration.ofMinutes(1))
+            .until(() -> session.execute("SELECT * FROM " + table).one() != null);
+      }
+      assertThat(connected.check()).allMatch(StorageCheck::passed);
+    }
+  }
+
   @Test
   void removalFindsBucketsWhoseIndexRowsAreLost() {
     Subject subject = new Subject("removed.unindexed");
@@ -505,7 +531,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void rowLivesAsLongAsItsMessage() {
+  void rowOutlivesItsMessageByAtMostASixteenth() {
     Subject subject = new Subject("ttl");
     long now = System.currentTimeMillis();
 
@@ -523,7 +549,7 @@ final class CassandraArchiveTest {
     assertThat(
             row("SELECT TTL(frame) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=1")
                 .getInt(0))
-        .isBetween(80, 102);
+        .isBetween(80, 108);
     assertThat(
             row("SELECT TTL(frame) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=2")
                 .isNull(0))
@@ -535,11 +561,11 @@ final class CassandraArchiveTest {
     assertThat(
             row("SELECT TTL(parts) FROM %s.messages WHERE subject='ttl' AND bucket=0 AND id=4")
                 .getInt(0))
-        .isBetween(180, 202);
+        .isBetween(180, 214);
     assertThat(
             row("SELECT TTL(bytes) FROM %s.large_frames WHERE subject='ttl' AND id=4 AND part=0")
                 .getInt(0))
-        .isBetween(182, 204);
+        .isBetween(182, 216);
   }
 
   @Test
