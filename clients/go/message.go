@@ -45,6 +45,8 @@ func messageOf(response *contract.MessageResponse) Message {
 // Start is where a subscription starts. The zero value is [FromNow].
 type Start struct {
 	request func(*contract.SubscribeRequest)
+	// lastReceivedMillis lets the broker detect a rollback; nil until the subscription has advanced.
+	lastReceivedMillis *int64
 }
 
 // FromNow starts with the first message published after the subscription is in place.
@@ -81,11 +83,16 @@ func FromTime(at time.Time) Start {
 }
 
 func (s Start) requestFor(subject string) *contract.SubscribeRequest {
-	request := &contract.SubscribeRequest{Subject: subject, Progress: true}
+	request := &contract.SubscribeRequest{Subject: subject, Progress: true, LastReceivedMillis: s.lastReceivedMillis}
 	if s.request != nil {
 		s.request(request)
 	}
 	return request
+}
+
+func (s Start) received(millis int64) Start {
+	s.lastReceivedMillis = &millis
+	return s
 }
 
 // after returns where to resume after this frame.
@@ -94,10 +101,12 @@ func (s Start) after(frame *contract.MessageResponse) Start {
 	case len(frame.GetPosition()) > 0:
 		return FromPosition(frame.GetPosition())
 	case frame.GetId() != 0:
-		return FromID(frame.GetId() + 1)
+		return FromID(frame.GetId() + 1).received(frame.GetPublishedAtMillis())
+	case frame.GetProgress().GetRollback() != nil:
+		return s.received(frame.GetProgress().GetRollback().GetRecoveryPointMillis())
 	case frame.GetProgress() != nil && s.request == nil:
 		// "Now" would be later after a break. All other starts keep their meaning.
-		return FromID(frame.GetProgress().GetHeadId() + 1)
+		return FromID(frame.GetProgress().GetHeadId() + 1).received(0)
 	}
 	return s
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"log/slog"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -31,6 +32,12 @@ func OnProgress(onProgress func(headID int64)) SubscribeOption {
 	return func(s *subscription) { s.onProgress = onProgress }
 }
 
+// OnRollback calls a function, between the messages, when a disaster recovery has lost messages that this subscriber had received:
+// those published between recoveryPoint and the recovery. The subscription continues. The default logs a warning with [slog].
+func OnRollback(onRollback func(recoveryPoint time.Time)) SubscribeOption {
+	return func(s *subscription) { s.onRollback = onRollback }
+}
+
 // Subscribe returns the messages of a subject in id order, without gaps or duplicates, until the caller leaves the loop. If its
 // node fails, it resumes at the next node after the last message delivered. The loop ends with an error if ctx ends, if a node
 // refuses the subscription, or if no node accepts it within the timeout:
@@ -46,6 +53,7 @@ func OnProgress(onProgress func(headID int64)) SubscribeOption {
 func (c *Client) Subscribe(ctx context.Context, subject string, start Start, options ...SubscribeOption) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
 		s := subscription{nodes: c.nodes, subject: subject, next: start, retries: newRetries(c.nodes), onProgress: func(int64) {}}
+		s.onRollback = func(point time.Time) { slog.Warn(warnRollback, "subject", subject, "recovery_point", point) }
 		for _, option := range options {
 			option(&s)
 		}
@@ -68,6 +76,7 @@ type subscription struct {
 	nodes      *nodes
 	subject    string
 	onProgress func(int64)
+	onRollback func(time.Time)
 	// next is where to resume; it advances with each message delivered.
 	next    Start
 	retries *retries
@@ -112,7 +121,9 @@ func (s *subscription) follow(ctx context.Context, node *node, deliver func(Mess
 		s.nodes.report(node, Event{Method: subscribeMethod, Count: countMessages(batch)})
 		for _, frame := range batch.GetMessages() {
 			s.next = s.next.after(frame)
-			if progress := frame.GetProgress(); progress != nil {
+			if rollback := frame.GetProgress().GetRollback(); rollback != nil {
+				s.onRollback(time.UnixMilli(rollback.GetRecoveryPointMillis()))
+			} else if progress := frame.GetProgress(); progress != nil {
 				s.onProgress(progress.GetHeadId())
 			} else if !deliver(messageOf(frame)) {
 				return errStopped

@@ -6,6 +6,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,7 @@ import org.raftbroker.client.ReceivedMessage;
 import org.raftbroker.client.Retention;
 import org.raftbroker.client.StartAt;
 import org.raftbroker.client.Subscription;
+import org.raftbroker.client.SubscriptionListener;
 import org.raftbroker.client.SubscriptionOptions;
 import org.raftbroker.client.WorkerListener;
 import org.raftbroker.client.WorkerOptions;
@@ -327,8 +329,18 @@ final class Driver {
 
   private void subscribe(String subject, long from) {
     StartAt start = from == 0 ? StartAt.newMessages() : StartAt.id(from);
-    try (Subscription frames =
-        client.subscribe(SubscriptionOptions.of(subject).startingAt(start).withProgress())) {
+    SubscriptionOptions options = SubscriptionOptions.of(subject).startingAt(start).withProgress();
+    if (subject.startsWith("handled.")) {
+      options =
+          options.listenedToBy(
+              new SubscriptionListener() {
+                @Override
+                public void rolledBack(String subscribed, Instant recoveryPoint) {
+                  say("rollback", subscribed, recoveryPoint.toEpochMilli());
+                }
+              });
+    }
+    try (Subscription frames = client.subscribe(options)) {
       while (true) {
         MessageResponse frame = frames.next();
         say(

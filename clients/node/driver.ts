@@ -155,7 +155,12 @@ const commands: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   async subscribe(subject, from) {
     const start = from === "0" ? "now" : { id: Number(from) };
-    subscription = client.subscribe(subject, start, { onProgress: (id) => say("progress", id) });
+    subscription = client.subscribe(subject, start, {
+      onProgress: (id) => say("progress", id),
+      onRollback: subject.startsWith("handled.")
+        ? (point) => say("rollback", subject, point.getTime())
+        : undefined,
+    });
     receive().catch((error) => say("ended", failed(error)));
   },
   async unsubscribe() {

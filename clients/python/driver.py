@@ -7,10 +7,10 @@ import signal
 import sys
 import threading
 from collections.abc import AsyncIterable, Awaitable, Generator, Iterable, Sequence
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import aclosing, closing, suppress
 from contextvars import ContextVar
-from datetime import timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -363,13 +363,20 @@ class Driver:
         def progress(head: int) -> None:
             say("progress", head)
 
+        def rollback(point: datetime) -> None:
+            say("rollback", subject, round(point.timestamp() * 1000))
+
+        on_rollback = rollback if subject.startswith("handled.") else None
+
         def block(client: BlockingClient) -> None:
-            for message in client.subscribe(subject, start, on_progress=progress):
+            for message in client.subscribe(subject, start, on_progress=progress, on_rollback=on_rollback):
                 say("received", message.id, message.body.decode())
 
         try:
             if isinstance(self.client, Client):
-                async for message in self.client.subscribe(subject, start, on_progress=progress):
+                async for message in self.client.subscribe(
+                    subject, start, on_progress=progress, on_rollback=on_rollback
+                ):
                     say("received", message.id, message.body.decode())
             else:
                 await asyncio.to_thread(block, self.client)
@@ -378,6 +385,8 @@ class Driver:
 
 
 async def main() -> None:
+    # Each blocking subscription occupies a thread, and the default pool depends on the CPU count.
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(32))
     driver = Driver()
     while line := await asyncio.to_thread(sys.stdin.readline):
         try:

@@ -111,7 +111,7 @@ func (x Settlement_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Settlement_Action.Descriptor instead.
 func (Settlement_Action) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{21, 0}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22, 0}
 }
 
 // If shards differ, the highest number applies.
@@ -190,7 +190,7 @@ func (x GroupStatus_Idle) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupStatus_Idle.Descriptor instead.
 func (GroupStatus_Idle) EnumDescriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25, 0}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26, 0}
 }
 
 type PublishRequest struct {
@@ -612,9 +612,13 @@ type SubscribeRequest struct {
 	// Also send progress frames. A progress frame is a MessageResponse with only `progress` set, in order with the messages. One is
 	// sent when everything up to the head was sent, and then at least every 10 s, except while the stream is behind the head.
 	// With a pattern, the first frame is a progress frame, so that the client has a position from the start.
-	Progress      bool `protobuf:"varint,5,opt,name=progress,proto3" json:"progress,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Progress bool `protobuf:"varint,5,opt,name=progress,proto3" json:"progress,omitempty"`
+	// With from_id, improves rollback detection: the published_at_millis of the last message received, or the
+	// recovery_point_millis of a Rollback received after that message; 0 if the subscriber has received neither.
+	// Absent: the broker assumes that the subscriber has received the message before from_id.
+	LastReceivedMillis *int64 `protobuf:"varint,7,opt,name=last_received_millis,json=lastReceivedMillis,proto3,oneof" json:"last_received_millis,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *SubscribeRequest) Reset() {
@@ -704,6 +708,13 @@ func (x *SubscribeRequest) GetProgress() bool {
 	return false
 }
 
+func (x *SubscribeRequest) GetLastReceivedMillis() int64 {
+	if x != nil && x.LastReceivedMillis != nil {
+		return *x.LastReceivedMillis
+	}
+	return 0
+}
+
 type isSubscribeRequest_Start interface {
 	isSubscribeRequest_Start()
 }
@@ -758,7 +769,7 @@ type MessageResponse struct {
 	Progress *Progress `protobuf:"bytes,9,opt,name=progress,proto3" json:"progress,omitempty"`
 	// When groups may deliver the message: milliseconds since the Unix epoch; 0: at once.
 	DeliverAtMillis int64 `protobuf:"varint,10,opt,name=deliver_at_millis,json=deliverAtMillis,proto3" json:"deliver_at_millis,omitempty"`
-	// Where a subscription of a pattern resumes after this frame; see from_position. Opaque; usually 16 bytes for each shard.
+	// Where a subscription of a pattern resumes after this frame; see from_position. Opaque; usually 24 bytes for each shard.
 	// Set in its messages and progress frames, not in broadcasts.
 	Position      []byte `protobuf:"bytes,11,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -876,7 +887,10 @@ type Progress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The highest id of the subject that this node has applied. Everything up to it was sent on this stream, except messages that
 	// expired or were removed, and reserved ids. 0 for a pattern.
-	HeadId        int64 `protobuf:"varint,1,opt,name=head_id,json=headId,proto3" json:"head_id,omitempty"`
+	HeadId int64 `protobuf:"varint,1,opt,name=head_id,json=headId,proto3" json:"head_id,omitempty"`
+	// Set if a disaster recovery has lost messages that the subscriber had received. Such a frame precedes the messages of the affected
+	// subjects, and does not mean that the stream has reached the head. The subscription continues.
+	Rollback      *Rollback `protobuf:"bytes,2,opt,name=rollback,proto3" json:"rollback,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -918,6 +932,59 @@ func (x *Progress) GetHeadId() int64 {
 	return 0
 }
 
+func (x *Progress) GetRollback() *Rollback {
+	if x != nil {
+		return x.Rollback
+	}
+	return nil
+}
+
+type Rollback struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Messages published between this time and the recovery were lost: milliseconds since the Unix epoch.
+	// A restore from the databases also loses earlier messages that were not archived yet.
+	RecoveryPointMillis int64 `protobuf:"varint,1,opt,name=recovery_point_millis,json=recoveryPointMillis,proto3" json:"recovery_point_millis,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
+}
+
+func (x *Rollback) Reset() {
+	*x = Rollback{}
+	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rollback) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rollback) ProtoMessage() {}
+
+func (x *Rollback) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rollback.ProtoReflect.Descriptor instead.
+func (*Rollback) Descriptor() ([]byte, []int) {
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Rollback) GetRecoveryPointMillis() int64 {
+	if x != nil {
+		return x.RecoveryPointMillis
+	}
+	return 0
+}
+
 type MessageBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At least one, in id order.
@@ -928,7 +995,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	mi := &file_raftbroker_broker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -940,7 +1007,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[10]
+	mi := &file_raftbroker_broker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -953,7 +1020,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{10}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MessageBatch) GetMessages() []*MessageResponse {
@@ -974,7 +1041,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[11]
+	mi := &file_raftbroker_broker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -986,7 +1053,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[11]
+	mi := &file_raftbroker_broker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -999,7 +1066,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{11}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FetchRequest) GetSubject() string {
@@ -1030,7 +1097,7 @@ type BroadcastResponse struct {
 
 func (x *BroadcastResponse) Reset() {
 	*x = BroadcastResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[12]
+	mi := &file_raftbroker_broker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1109,7 @@ func (x *BroadcastResponse) String() string {
 func (*BroadcastResponse) ProtoMessage() {}
 
 func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[12]
+	mi := &file_raftbroker_broker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1122,7 @@ func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastResponse.ProtoReflect.Descriptor instead.
 func (*BroadcastResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{12}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BroadcastResponse) GetAck() bool {
@@ -1090,7 +1157,7 @@ type IncIdxRequest struct {
 
 func (x *IncIdxRequest) Reset() {
 	*x = IncIdxRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[13]
+	mi := &file_raftbroker_broker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1102,7 +1169,7 @@ func (x *IncIdxRequest) String() string {
 func (*IncIdxRequest) ProtoMessage() {}
 
 func (x *IncIdxRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[13]
+	mi := &file_raftbroker_broker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1115,7 +1182,7 @@ func (x *IncIdxRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncIdxRequest.ProtoReflect.Descriptor instead.
 func (*IncIdxRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{13}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *IncIdxRequest) GetSubject() string {
@@ -1142,7 +1209,7 @@ type IncIdxResponse struct {
 
 func (x *IncIdxResponse) Reset() {
 	*x = IncIdxResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[14]
+	mi := &file_raftbroker_broker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1154,7 +1221,7 @@ func (x *IncIdxResponse) String() string {
 func (*IncIdxResponse) ProtoMessage() {}
 
 func (x *IncIdxResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[14]
+	mi := &file_raftbroker_broker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1167,7 +1234,7 @@ func (x *IncIdxResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncIdxResponse.ProtoReflect.Descriptor instead.
 func (*IncIdxResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{14}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *IncIdxResponse) GetNewIdx() int64 {
@@ -1201,7 +1268,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_raftbroker_broker_proto_msgTypes[15]
+	mi := &file_raftbroker_broker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1280,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[15]
+	mi := &file_raftbroker_broker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1293,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{15}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Worker) GetGroup() string {
@@ -1295,7 +1362,7 @@ type ConsumeRequest struct {
 
 func (x *ConsumeRequest) Reset() {
 	*x = ConsumeRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[16]
+	mi := &file_raftbroker_broker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1374,7 @@ func (x *ConsumeRequest) String() string {
 func (*ConsumeRequest) ProtoMessage() {}
 
 func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[16]
+	mi := &file_raftbroker_broker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1387,7 @@ func (x *ConsumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeRequest.ProtoReflect.Descriptor instead.
 func (*ConsumeRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{16}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ConsumeRequest) GetWorker() *Worker {
@@ -1372,7 +1439,7 @@ type ConsumeResponse struct {
 
 func (x *ConsumeResponse) Reset() {
 	*x = ConsumeResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[17]
+	mi := &file_raftbroker_broker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1384,7 +1451,7 @@ func (x *ConsumeResponse) String() string {
 func (*ConsumeResponse) ProtoMessage() {}
 
 func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[17]
+	mi := &file_raftbroker_broker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1397,7 +1464,7 @@ func (x *ConsumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeResponse.ProtoReflect.Descriptor instead.
 func (*ConsumeResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{17}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ConsumeResponse) GetBatches() []*Batch {
@@ -1453,7 +1520,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_raftbroker_broker_proto_msgTypes[18]
+	mi := &file_raftbroker_broker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1532,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[18]
+	mi := &file_raftbroker_broker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1545,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{18}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Batch) GetMessages() []*LeasedMessage {
@@ -1514,7 +1581,7 @@ type LeasedMessage struct {
 
 func (x *LeasedMessage) Reset() {
 	*x = LeasedMessage{}
-	mi := &file_raftbroker_broker_proto_msgTypes[19]
+	mi := &file_raftbroker_broker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1593,7 @@ func (x *LeasedMessage) String() string {
 func (*LeasedMessage) ProtoMessage() {}
 
 func (x *LeasedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[19]
+	mi := &file_raftbroker_broker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1606,7 @@ func (x *LeasedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasedMessage.ProtoReflect.Descriptor instead.
 func (*LeasedMessage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{19}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *LeasedMessage) GetLease() *Lease {
@@ -1579,7 +1646,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_raftbroker_broker_proto_msgTypes[20]
+	mi := &file_raftbroker_broker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1658,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[20]
+	mi := &file_raftbroker_broker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1671,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{20}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Lease) GetSubject() string {
@@ -1651,7 +1718,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_raftbroker_broker_proto_msgTypes[21]
+	mi := &file_raftbroker_broker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1663,7 +1730,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[21]
+	mi := &file_raftbroker_broker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1676,7 +1743,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{21}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Settlement) GetLease() *Lease {
@@ -1725,7 +1792,7 @@ type SettleRequest struct {
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_raftbroker_broker_proto_msgTypes[22]
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1804,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[22]
+	mi := &file_raftbroker_broker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1817,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{22}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SettleRequest) GetGroup() string {
@@ -1777,7 +1844,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1789,7 +1856,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[23]
+	mi := &file_raftbroker_broker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1802,7 +1869,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{23}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SettleResponse) GetResults() []*SettleResult {
@@ -1826,7 +1893,7 @@ type SettleResult struct {
 
 func (x *SettleResult) Reset() {
 	*x = SettleResult{}
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1905,7 @@ func (x *SettleResult) String() string {
 func (*SettleResult) ProtoMessage() {}
 
 func (x *SettleResult) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[24]
+	mi := &file_raftbroker_broker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1918,7 @@ func (x *SettleResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResult.ProtoReflect.Descriptor instead.
 func (*SettleResult) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{24}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SettleResult) GetToken() uint64 {
@@ -1892,7 +1959,7 @@ type GroupStatus struct {
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +1971,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_broker_proto_msgTypes[25]
+	mi := &file_raftbroker_broker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +1984,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_raftbroker_broker_proto_rawDescGZIP(), []int{25}
+	return file_raftbroker_broker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GroupStatus) GetIdleBecause() GroupStatus_Idle {
@@ -1986,15 +2053,17 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"I\n" +
 	"\rPublishResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12(\n" +
-	"\x05error\x18\x02 \x01(\v2\x12.google.rpc.StatusR\x05error\"\xe6\x01\n" +
+	"\x05error\x18\x02 \x01(\v2\x12.google.rpc.StatusR\x05error\"\xb6\x02\n" +
 	"\x10SubscribeRequest\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x19\n" +
 	"\afrom_id\x18\x02 \x01(\x03H\x00R\x06fromId\x12*\n" +
 	"\x10from_time_millis\x18\x03 \x01(\x03H\x00R\x0efromTimeMillis\x12%\n" +
 	"\rfrom_earliest\x18\x04 \x01(\bH\x00R\ffromEarliest\x12%\n" +
 	"\rfrom_position\x18\x06 \x01(\fH\x00R\ffromPosition\x12\x1a\n" +
-	"\bprogress\x18\x05 \x01(\bR\bprogressB\a\n" +
-	"\x05start\"\xda\x03\n" +
+	"\bprogress\x18\x05 \x01(\bR\bprogress\x125\n" +
+	"\x14last_received_millis\x18\a \x01(\x03H\x01R\x12lastReceivedMillis\x88\x01\x01B\a\n" +
+	"\x05startB\x17\n" +
+	"\x15_last_received_millis\"\xda\x03\n" +
 	"\x0fMessageResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x03R\x02id\x12\x18\n" +
@@ -2011,9 +2080,12 @@ const file_raftbroker_broker_proto_rawDesc = "" +
 	"\bposition\x18\v \x01(\fR\bposition\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"#\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Q\n" +
 	"\bProgress\x12\x17\n" +
-	"\ahead_id\x18\x01 \x01(\x03R\x06headId\"C\n" +
+	"\ahead_id\x18\x01 \x01(\x03R\x06headId\x12,\n" +
+	"\brollback\x18\x02 \x01(\v2\x10.broker.RollbackR\brollback\">\n" +
+	"\bRollback\x122\n" +
+	"\x15recovery_point_millis\x18\x01 \x01(\x03R\x13recoveryPointMillis\"C\n" +
 	"\fMessageBatch\x123\n" +
 	"\bmessages\x18\x01 \x03(\v2\x17.broker.MessageResponseR\bmessages\"8\n" +
 	"\fFetchRequest\x12\x18\n" +
@@ -2135,7 +2207,7 @@ func file_raftbroker_broker_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_broker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_raftbroker_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_raftbroker_broker_proto_goTypes = []any{
 	(Settlement_Action)(0),        // 0: broker.Settlement.Action
 	(GroupStatus_Idle)(0),         // 1: broker.GroupStatus.Idle
@@ -2149,78 +2221,80 @@ var file_raftbroker_broker_proto_goTypes = []any{
 	(*SubscribeRequest)(nil),      // 9: broker.SubscribeRequest
 	(*MessageResponse)(nil),       // 10: broker.MessageResponse
 	(*Progress)(nil),              // 11: broker.Progress
-	(*MessageBatch)(nil),          // 12: broker.MessageBatch
-	(*FetchRequest)(nil),          // 13: broker.FetchRequest
-	(*BroadcastResponse)(nil),     // 14: broker.BroadcastResponse
-	(*IncIdxRequest)(nil),         // 15: broker.IncIdxRequest
-	(*IncIdxResponse)(nil),        // 16: broker.IncIdxResponse
-	(*Worker)(nil),                // 17: broker.Worker
-	(*ConsumeRequest)(nil),        // 18: broker.ConsumeRequest
-	(*ConsumeResponse)(nil),       // 19: broker.ConsumeResponse
-	(*Batch)(nil),                 // 20: broker.Batch
-	(*LeasedMessage)(nil),         // 21: broker.LeasedMessage
-	(*Lease)(nil),                 // 22: broker.Lease
-	(*Settlement)(nil),            // 23: broker.Settlement
-	(*SettleRequest)(nil),         // 24: broker.SettleRequest
-	(*SettleResponse)(nil),        // 25: broker.SettleResponse
-	(*SettleResult)(nil),          // 26: broker.SettleResult
-	(*GroupStatus)(nil),           // 27: broker.GroupStatus
-	nil,                           // 28: broker.PublishRequest.HeadersEntry
-	nil,                           // 29: broker.MessageResponse.HeadersEntry
-	(*status.Status)(nil),         // 30: google.rpc.Status
+	(*Rollback)(nil),              // 12: broker.Rollback
+	(*MessageBatch)(nil),          // 13: broker.MessageBatch
+	(*FetchRequest)(nil),          // 14: broker.FetchRequest
+	(*BroadcastResponse)(nil),     // 15: broker.BroadcastResponse
+	(*IncIdxRequest)(nil),         // 16: broker.IncIdxRequest
+	(*IncIdxResponse)(nil),        // 17: broker.IncIdxResponse
+	(*Worker)(nil),                // 18: broker.Worker
+	(*ConsumeRequest)(nil),        // 19: broker.ConsumeRequest
+	(*ConsumeResponse)(nil),       // 20: broker.ConsumeResponse
+	(*Batch)(nil),                 // 21: broker.Batch
+	(*LeasedMessage)(nil),         // 22: broker.LeasedMessage
+	(*Lease)(nil),                 // 23: broker.Lease
+	(*Settlement)(nil),            // 24: broker.Settlement
+	(*SettleRequest)(nil),         // 25: broker.SettleRequest
+	(*SettleResponse)(nil),        // 26: broker.SettleResponse
+	(*SettleResult)(nil),          // 27: broker.SettleResult
+	(*GroupStatus)(nil),           // 28: broker.GroupStatus
+	nil,                           // 29: broker.PublishRequest.HeadersEntry
+	nil,                           // 30: broker.MessageResponse.HeadersEntry
+	(*status.Status)(nil),         // 31: google.rpc.Status
 }
 var file_raftbroker_broker_proto_depIdxs = []int32{
-	28, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
+	29, // 0: broker.PublishRequest.headers:type_name -> broker.PublishRequest.HeadersEntry
 	2,  // 1: broker.PublishBatchRequest.messages:type_name -> broker.PublishRequest
 	8,  // 2: broker.PublishBatchResponse.results:type_name -> broker.PublishResult
 	2,  // 3: broker.PublishStreamRequest.messages:type_name -> broker.PublishRequest
 	8,  // 4: broker.PublishStreamResponse.results:type_name -> broker.PublishResult
-	30, // 5: broker.PublishResult.error:type_name -> google.rpc.Status
-	29, // 6: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
+	31, // 5: broker.PublishResult.error:type_name -> google.rpc.Status
+	30, // 6: broker.MessageResponse.headers:type_name -> broker.MessageResponse.HeadersEntry
 	11, // 7: broker.MessageResponse.progress:type_name -> broker.Progress
-	10, // 8: broker.MessageBatch.messages:type_name -> broker.MessageResponse
-	22, // 9: broker.Worker.held:type_name -> broker.Lease
-	17, // 10: broker.ConsumeRequest.worker:type_name -> broker.Worker
-	23, // 11: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
-	20, // 12: broker.ConsumeResponse.batches:type_name -> broker.Batch
-	26, // 13: broker.ConsumeResponse.results:type_name -> broker.SettleResult
-	27, // 14: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
-	21, // 15: broker.Batch.messages:type_name -> broker.LeasedMessage
-	22, // 16: broker.LeasedMessage.lease:type_name -> broker.Lease
-	10, // 17: broker.LeasedMessage.message:type_name -> broker.MessageResponse
-	22, // 18: broker.Settlement.lease:type_name -> broker.Lease
-	0,  // 19: broker.Settlement.action:type_name -> broker.Settlement.Action
-	23, // 20: broker.SettleRequest.settlements:type_name -> broker.Settlement
-	26, // 21: broker.SettleResponse.results:type_name -> broker.SettleResult
-	30, // 22: broker.SettleResult.error:type_name -> google.rpc.Status
-	1,  // 23: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
-	2,  // 24: broker.Broker.Publish:input_type -> broker.PublishRequest
-	4,  // 25: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
-	6,  // 26: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
-	9,  // 27: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
-	9,  // 28: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
-	13, // 29: broker.Broker.Fetch:input_type -> broker.FetchRequest
-	2,  // 30: broker.Broker.Broadcast:input_type -> broker.PublishRequest
-	15, // 31: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
-	18, // 32: broker.Broker.Consume:input_type -> broker.ConsumeRequest
-	17, // 33: broker.Broker.Receive:input_type -> broker.Worker
-	24, // 34: broker.Broker.Settle:input_type -> broker.SettleRequest
-	3,  // 35: broker.Broker.Publish:output_type -> broker.PublishResponse
-	5,  // 36: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
-	7,  // 37: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
-	10, // 38: broker.Broker.Subscribe:output_type -> broker.MessageResponse
-	12, // 39: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
-	10, // 40: broker.Broker.Fetch:output_type -> broker.MessageResponse
-	14, // 41: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
-	16, // 42: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
-	19, // 43: broker.Broker.Consume:output_type -> broker.ConsumeResponse
-	19, // 44: broker.Broker.Receive:output_type -> broker.ConsumeResponse
-	25, // 45: broker.Broker.Settle:output_type -> broker.SettleResponse
-	35, // [35:46] is the sub-list for method output_type
-	24, // [24:35] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	12, // 8: broker.Progress.rollback:type_name -> broker.Rollback
+	10, // 9: broker.MessageBatch.messages:type_name -> broker.MessageResponse
+	23, // 10: broker.Worker.held:type_name -> broker.Lease
+	18, // 11: broker.ConsumeRequest.worker:type_name -> broker.Worker
+	24, // 12: broker.ConsumeRequest.settlements:type_name -> broker.Settlement
+	21, // 13: broker.ConsumeResponse.batches:type_name -> broker.Batch
+	27, // 14: broker.ConsumeResponse.results:type_name -> broker.SettleResult
+	28, // 15: broker.ConsumeResponse.status:type_name -> broker.GroupStatus
+	22, // 16: broker.Batch.messages:type_name -> broker.LeasedMessage
+	23, // 17: broker.LeasedMessage.lease:type_name -> broker.Lease
+	10, // 18: broker.LeasedMessage.message:type_name -> broker.MessageResponse
+	23, // 19: broker.Settlement.lease:type_name -> broker.Lease
+	0,  // 20: broker.Settlement.action:type_name -> broker.Settlement.Action
+	24, // 21: broker.SettleRequest.settlements:type_name -> broker.Settlement
+	27, // 22: broker.SettleResponse.results:type_name -> broker.SettleResult
+	31, // 23: broker.SettleResult.error:type_name -> google.rpc.Status
+	1,  // 24: broker.GroupStatus.idle_because:type_name -> broker.GroupStatus.Idle
+	2,  // 25: broker.Broker.Publish:input_type -> broker.PublishRequest
+	4,  // 26: broker.Broker.PublishBatch:input_type -> broker.PublishBatchRequest
+	6,  // 27: broker.Broker.PublishStream:input_type -> broker.PublishStreamRequest
+	9,  // 28: broker.Broker.Subscribe:input_type -> broker.SubscribeRequest
+	9,  // 29: broker.Broker.SubscribeBatches:input_type -> broker.SubscribeRequest
+	14, // 30: broker.Broker.Fetch:input_type -> broker.FetchRequest
+	2,  // 31: broker.Broker.Broadcast:input_type -> broker.PublishRequest
+	16, // 32: broker.Broker.IncIdx:input_type -> broker.IncIdxRequest
+	19, // 33: broker.Broker.Consume:input_type -> broker.ConsumeRequest
+	18, // 34: broker.Broker.Receive:input_type -> broker.Worker
+	25, // 35: broker.Broker.Settle:input_type -> broker.SettleRequest
+	3,  // 36: broker.Broker.Publish:output_type -> broker.PublishResponse
+	5,  // 37: broker.Broker.PublishBatch:output_type -> broker.PublishBatchResponse
+	7,  // 38: broker.Broker.PublishStream:output_type -> broker.PublishStreamResponse
+	10, // 39: broker.Broker.Subscribe:output_type -> broker.MessageResponse
+	13, // 40: broker.Broker.SubscribeBatches:output_type -> broker.MessageBatch
+	10, // 41: broker.Broker.Fetch:output_type -> broker.MessageResponse
+	15, // 42: broker.Broker.Broadcast:output_type -> broker.BroadcastResponse
+	17, // 43: broker.Broker.IncIdx:output_type -> broker.IncIdxResponse
+	20, // 44: broker.Broker.Consume:output_type -> broker.ConsumeResponse
+	20, // 45: broker.Broker.Receive:output_type -> broker.ConsumeResponse
+	26, // 46: broker.Broker.Settle:output_type -> broker.SettleResponse
+	36, // [36:47] is the sub-list for method output_type
+	25, // [25:36] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_broker_proto_init() }
@@ -2235,14 +2309,14 @@ func file_raftbroker_broker_proto_init() {
 		(*SubscribeRequest_FromEarliest)(nil),
 		(*SubscribeRequest_FromPosition)(nil),
 	}
-	file_raftbroker_broker_proto_msgTypes[16].OneofWrappers = []any{}
+	file_raftbroker_broker_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_broker_proto_rawDesc), len(file_raftbroker_broker_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

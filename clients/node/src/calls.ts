@@ -9,7 +9,7 @@ import {
 import { Attempt } from "./attempt.js";
 import { Broker, type MessageResponse } from "./contract/broker_pb.js";
 import type { BrokerError } from "./errors.js";
-import { type Start, startAfter, subscribeRequest } from "./message.js";
+import { type Start, type Cursor, cursorAfter, subscribeRequest } from "./message.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 import { Retries } from "./retries.js";
@@ -77,8 +77,9 @@ export async function* batches(
   signal: AbortSignal,
 ): AsyncGenerator<MessageResponse[]> {
   let retries = new Retries(nodes);
+  let cursor: Cursor = { start };
   for (;;) {
-    const request = subscribeRequest(subject, start);
+    const request = subscribeRequest(subject, cursor);
     const attempt = new Attempt(nodes, nodes.current, Broker.method.subscribeBatches, signal);
     let served = false;
     let failure: BrokerError;
@@ -92,7 +93,7 @@ export async function* batches(
         attempt.limit(undefined);
         attempt.report(messages.filter((frame) => frame.progress === undefined).length);
         served = true;
-        start = messages.reduce(startAfter, start);
+        cursor = messages.reduce(cursorAfter, cursor);
         yield messages;
       }
     } catch (cause) {

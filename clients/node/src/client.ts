@@ -11,6 +11,7 @@ import type {
   SubscribeOptions,
 } from "./options.js";
 import { Requests } from "./requests.js";
+import { warnOfRollback } from "./warnings.js";
 import type { Worker } from "./worker.js";
 
 /**
@@ -128,7 +129,11 @@ export abstract class CommonClient {
   private async *messages(
     subject: string,
     start: Start,
-    { signal, onProgress }: SubscribeOptions,
+    {
+      signal,
+      onProgress,
+      onRollback = (point) => warnOfRollback(subject, point),
+    }: SubscribeOptions,
     returned: AbortSignal,
   ): AsyncGenerator<Message, void> {
     const ended = signal === undefined ? returned : AbortSignal.any([signal, returned]);
@@ -138,6 +143,8 @@ export abstract class CommonClient {
           ended.throwIfAborted();
           if (frame.progress === undefined) {
             yield messageOf(frame);
+          } else if (frame.progress.rollback) {
+            onRollback(new Date(Number(frame.progress.rollback.recoveryPointMillis)));
           } else {
             onProgress?.(numberOf(frame.progress.headId));
           }

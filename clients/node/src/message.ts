@@ -69,23 +69,34 @@ export function numberOf(id: bigint): number {
   return Number(id);
 }
 
+/** Where a subscription resumes. `lastReceivedMillis` lets the broker detect a rollback. */
+export interface Cursor {
+  readonly start: Start;
+  readonly lastReceivedMillis?: bigint;
+}
+
 /** Returns where to resume after this frame. */
-export function startAfter(start: Start, frame: MessageResponse): Start {
+export function cursorAfter(cursor: Cursor, frame: MessageResponse): Cursor {
   if (frame.position.length > 0) {
-    return { position: frame.position };
+    return { start: { position: frame.position } };
   }
   if (frame.id !== 0n) {
-    return { id: numberOf(frame.id) + 1 };
+    return { start: { id: numberOf(frame.id) + 1 }, lastReceivedMillis: frame.publishedAtMillis };
+  }
+  if (frame.progress?.rollback) {
+    return { ...cursor, lastReceivedMillis: frame.progress.rollback.recoveryPointMillis };
   }
   // "Now" would be later after a break. All other starts keep their meaning.
-  return start === "now" && frame.progress ? { id: numberOf(frame.progress.headId) + 1 } : start;
+  return cursor.start === "now" && frame.progress
+    ? { start: { id: numberOf(frame.progress.headId) + 1 }, lastReceivedMillis: 0n }
+    : cursor;
 }
 
 export function subscribeRequest(
   subject: string,
-  start: Start,
+  cursor: Cursor,
 ): MessageInitShape<typeof SubscribeRequestSchema> {
-  return { subject, progress: true, start: wireForm(start) };
+  return { ...cursor, subject, progress: true, start: wireForm(cursor.start) };
 }
 
 type WireStart = NonNullable<MessageInitShape<typeof SubscribeRequestSchema>["start"]>;

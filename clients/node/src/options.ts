@@ -56,6 +56,11 @@ export interface SubscribeOptions extends CallOptions {
    * the subscription is in place. For a pattern, the id is 0.
    */
   readonly onProgress?: (headId: number) => void;
+  /**
+   * Gets the recovery point when a disaster recovery has lost later messages that this subscriber had received. The subscription
+   * continues. Default: `console.warn`.
+   */
+  readonly onRollback?: ((recoveryPoint: Date) => void) | undefined;
 }
 
 export interface ConsumeOptions {

@@ -7,6 +7,12 @@ export const LOST =
 export const CUT_OFF =
   "no node confirmed the lease in time, so the handler must stop; check the network and the cluster";
 
+export function warnOfRollback(subject: string, recoveryPoint: Date): void {
+  console.warn(
+    `history was rolled back, so messages that this subscriber received are lost: subject=${subject} recovery_point=${recoveryPoint.toISOString()}`,
+  );
+}
+
 const LINES_PER_WINDOW = 10;
 const WINDOW_MILLIS = 10_000;
 

@@ -11,6 +11,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequ
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
 
 from raftbroker.background import BACKGROUND
@@ -111,12 +112,17 @@ class BlockingClient(_Wrapper[Client]):
         return BlockingPublisher(_create(self._inner.publisher))
 
     def subscribe(
-        self, subject: str, start: Start | None = None, *, on_progress: Callable[[int], None] | None = None
+        self,
+        subject: str,
+        start: Start | None = None,
+        *,
+        on_progress: Callable[[int], None] | None = None,
+        on_rollback: Callable[[datetime], None] | None = None,
     ) -> Generator[Message, None, None]:
         """Yields messages like `Client.subscribe`. To end it from another thread, close the client."""
         with closing(_iterate(batches(self._inner._nodes, subject, start or Start.now()))) as received:
             for frames in received:
-                yield from messages_of(frames, on_progress)
+                yield from messages_of(frames, subject, on_progress, on_rollback)
 
     @overload
     def consume(self, group: str, **options: Unpack[ConsumeOptions]) -> Generator[Delivery, None, None]: ...

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Mapping, Sequence
 from contextlib import aclosing
+from datetime import datetime
 from functools import partial
 from typing import Self, Unpack, overload
 
@@ -99,7 +100,12 @@ class Client:
         return (await call(self._nodes, _BROKER + "IncIdx", request, broker.IncIdxResponse, once=True)).newIdx
 
     async def subscribe(
-        self, subject: str, start: Start | None = None, *, on_progress: Callable[[int], None] | None = None
+        self,
+        subject: str,
+        start: Start | None = None,
+        *,
+        on_progress: Callable[[int], None] | None = None,
+        on_rollback: Callable[[datetime], None] | None = None,
     ) -> AsyncGenerator[Message, None]:
         """Yields the messages of a subject in id order, without gaps or duplicates. Without a start, it yields new
         messages only. If its node fails, it resumes at the next node after the last message yielded. It ends only with
@@ -111,11 +117,14 @@ class Client:
         `on_progress` gets the subject's highest id when everything up to it was yielded, and then at least every 10 s.
         Its first call shows that the subscription is in place.
 
+        `on_rollback` gets the recovery point when a disaster recovery has lost later messages that this subscriber had
+        received. The subscription continues. The default logs a warning.
+
         With a pattern such as "orders.>", it yields all matching subjects, each in id order, and `on_progress` gets 0.
         """
         async with aclosing(batches(self._nodes, subject, start or Start.now())) as received:
             async for frames in received:
-                for message in messages_of(frames, on_progress):
+                for message in messages_of(frames, subject, on_progress, on_rollback):
                     yield message
 
     @overload

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Self
 
 from raftbroker.contract.broker_pb2 import MessageResponse, SubscribeRequest
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_ROLLED_BACK = "history was rolled back, so messages that this subscriber received are lost"
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,10 +48,23 @@ class Message:
         )
 
 
-def messages_of(frames: Sequence[MessageResponse], on_progress: Callable[[int], None] | None) -> Iterator[Message]:
+def messages_of(
+    frames: Sequence[MessageResponse],
+    subject: str,
+    on_progress: Callable[[int], None] | None,
+    on_rollback: Callable[[datetime], None] | None,
+) -> Iterator[Message]:
     for frame in frames:
         if not frame.HasField("progress"):
             yield Message.of(frame)
+        elif frame.progress.HasField("rollback"):
+            point = _time(frame.progress.rollback.recovery_point_millis)
+            if on_rollback:
+                on_rollback(point)
+            else:
+                logging.getLogger("raftbroker").warning(
+                    "%s: subject=%s recovery_point=%s", _ROLLED_BACK, subject, point.isoformat()
+                )
         elif on_progress:
             on_progress(frame.progress.head_id)
 
@@ -70,6 +85,7 @@ class Start:
     _from_time: datetime | None = None
     _from_earliest: bool = False
     _from_position: bytes | None = None
+    _last_received_millis: int | None = None
 
     @classmethod
     def now(cls) -> Start:
@@ -99,18 +115,21 @@ class Start:
 
     def after(self, frames: Sequence[MessageResponse]) -> Start:
         """Returns where to resume after these frames."""
+        start = self
         for frame in reversed(frames):
             if frame.position:
                 return Start.position(frame.position)
             if frame.id:
-                return Start.id(frame.id + 1)
-            if frame.HasField("progress") and self == Start.now():
+                return Start(_from_id=frame.id + 1, _last_received_millis=frame.published_at_millis)
+            if frame.progress.HasField("rollback"):
+                return replace(self, _last_received_millis=frame.progress.rollback.recovery_point_millis)
+            if frame.HasField("progress") and start == Start.now():
                 # "Now" would be later after a break. All other starts keep their meaning.
-                return Start.id(frame.progress.head_id + 1)
-        return self
+                start = Start(_from_id=frame.progress.head_id + 1, _last_received_millis=0)
+        return start
 
     def request(self, subject: str) -> SubscribeRequest:
-        request = SubscribeRequest(subject=subject, progress=True)
+        request = SubscribeRequest(subject=subject, progress=True, last_received_millis=self._last_received_millis)
         if self._from_id is not None:
             request.from_id = self._from_id
         elif self._from_time is not None:

@@ -193,7 +193,11 @@ func (d *driver) subscribe(subject string, from int64) {
 	}
 	var ctx context.Context
 	ctx, d.unsubscribe = context.WithCancel(d.ctx)
-	messages := d.client.Subscribe(ctx, subject, start, raftbroker.OnProgress(func(head int64) { fmt.Println("progress", head) }))
+	options := []raftbroker.SubscribeOption{raftbroker.OnProgress(func(head int64) { fmt.Println("progress", head) })}
+	if strings.HasPrefix(subject, "handled.") {
+		options = append(options, raftbroker.OnRollback(func(point time.Time) { fmt.Println("rollback", subject, point.UnixMilli()) }))
+	}
+	messages := d.client.Subscribe(ctx, subject, start, options...)
 	d.subscriber.Go(func() {
 		for message, err := range messages {
 			if err == nil {

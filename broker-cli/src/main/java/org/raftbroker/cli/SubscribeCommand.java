@@ -1,6 +1,7 @@
 package org.raftbroker.cli;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -146,6 +147,17 @@ final class SubscribeCommand implements Callable<Integer> {
     @Override
     public void resumed(String node, long fromId) {
       note("resumed at " + node + " " + position(fromId));
+    }
+
+    @Override
+    public void rolledBack(String subscribed, Instant recoveryPoint) {
+      // Data loss is reported even with --quiet.
+      parent.terminal.note(
+          "warning: history was rolled back to "
+              + recoveryPoint
+              + ", so later messages received from "
+              + subscribed
+              + " are lost");
     }
 
     private String position(long fromId) {

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.engine.queue.dispatch.Link;
 import org.raftbroker.engine.queue.dispatch.RemoteDispatchers;
 import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
@@ -40,6 +41,8 @@ import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.apply.Applied;
 import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.apply.IdSkip;
+import org.raftbroker.raft.apply.RecoveryRules;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Changes;
@@ -122,6 +125,16 @@ public final class LeaderOfOne
 
   public void moveClock(Duration by) {
     aheadMillis.addAndGet(by.toMillis());
+  }
+
+  /** Records a disaster recovery at the current time. No write may be in flight. */
+  public void recover() {
+    store.write(
+        new RecoveryRules(store.view(), term.get(), store.appliedIndex() + 1)
+            .recover(
+                new IdSkip(1_000, false, 0).decide(store.view(), millis(), false),
+                HashRange.ALL,
+                null));
   }
 
   public void elect() {

@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.raftbroker.proto.MessageResponse;
+import org.raftbroker.proto.Progress;
+import org.raftbroker.proto.Rollback;
 
 /**
  * Writes a message in the wire form of {@code MessageResponse}, and reads single fields back.
@@ -129,6 +131,15 @@ public final class MessageFrame {
   /** Returns when groups may deliver the message; 0 for at once. */
   public static long deliverAtMillis(byte[] frame) {
     return int64(frame, MessageResponse.DELIVER_AT_MILLIS_FIELD_NUMBER);
+  }
+
+  /** Encodes the progress frame that reports a rollback to a subject's subscriber. */
+  public static byte[] rollback(long headId, long recoveryPointMillis) {
+    Rollback rollback = Rollback.newBuilder().setRecoveryPointMillis(recoveryPointMillis).build();
+    return MessageResponse.newBuilder()
+        .setProgress(Progress.newBuilder().setHeadId(headId).setRollback(rollback))
+        .build()
+        .toByteArray();
   }
 
   /** Returns a copy of a frame with the position of a pattern's subscription. */

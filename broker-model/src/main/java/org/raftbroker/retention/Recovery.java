@@ -29,6 +29,16 @@ public record Recovery(
     return busySubjects.getOrDefault(subject.name(), skippedIds);
   }
 
+  /** Returns the recovery point: the log time up to which all messages were recovered. */
+  public long pointMillis() {
+    return logMillis - 1;
+  }
+
+  /** Returns whether a publish time belongs to the lost history. */
+  public boolean hasLost(long publishedAtMillis) {
+    return pointMillis() < publishedAtMillis && publishedAtMillis < timeMillis;
+  }
+
   LogRecovery toProto() {
     return LogRecovery.newBuilder()
         .setLogMillis(logMillis)

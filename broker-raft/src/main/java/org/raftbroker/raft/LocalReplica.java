@@ -282,10 +282,7 @@ final class LocalReplica implements ShardQueries {
   public CompletableFuture<SubjectBounds> bounds(Subject subject, boolean upToDate) {
     CompletableFuture<Void> ready =
         upToDate ? readBarrier() : CompletableFuture.completedFuture(null);
-    return ready.thenCompose(
-        done ->
-            onDisk(
-                subject, () -> new SubjectBounds(reader.firstId(subject), reader.head(subject))));
+    return ready.thenCompose(done -> onDisk(subject, () -> SubjectBounds.read(reader, subject)));
   }
 
   @Override

@@ -1,4 +1,55 @@
 package org.raftbroker.raft;
 
-/** The ids of a subject that can be read; an unknown one has first id 1, and head 0. */
-public record SubjectBounds(long firstId, long head) {}
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.SubjectState;
+
+/**
+ * The ids of a subject that can be read; an unknown one has first id 1, and head 0.
+ *
+ * @param lost what each recovery of the shard has lost, oldest first
+ */
+public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
+  public SubjectBounds {
+    lost = List.copyOf(lost);
+  }
+
+  /** Creates the bounds of a subject whose shard was never recovered. */
+  public SubjectBounds(long firstId, long head) {
+    this(firstId, head, List.of());
+  }
+
+  /** Reads a subject's bounds. May touch the disk. */
+  public static SubjectBounds read(ShardReader reader, Subject subject) {
+    SubjectState state = reader.subject(subject);
+    List<LostHistory> lost = LostHistory.of(subject, state, reader);
+    return state == null
+        ? new SubjectBounds(1, 0, lost)
+        : new SubjectBounds(state.firstId(), state.lastId(), lost);
+  }
+
+  /**
+   * Returns the recovery point if a recovery has lost a subscriber's last message.
+   *
+   * @param receivedMillis see {@code SubscribeRequest.last_received_millis}; null if absent
+   */
+  public OptionalLong rollbackOf(long id, @Nullable Long receivedMillis) {
+    if (receivedMillis == null) {
+      return firstPoint(history -> history.containsId(id));
+    }
+    long millis = receivedMillis;
+    // A subscriber that was notified sends the recovery point, but still resumes after its lost ID.
+    boolean checksId =
+        millis > 0 && lost.stream().noneMatch(history -> history.pointMillis() == millis);
+    return firstPoint(
+        history -> history.containsTime(millis) || (checksId && history.containsMessageId(id)));
+  }
+
+  private OptionalLong firstPoint(Predicate<LostHistory> affects) {
+    return lost.stream().filter(affects).mapToLong(LostHistory::pointMillis).findFirst();
+  }
+}

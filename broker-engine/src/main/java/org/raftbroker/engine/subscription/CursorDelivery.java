@@ -99,16 +99,17 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
         };
     var unused =
         subscribed
-            .firstId(start)
+            .resolve(start)
             .whenComplete(
-                (firstId, failure) -> {
+                (resolved, failure) -> {
                   try {
                     outbound
                         .executor()
                         .execute(
                             failure != null
                                 ? () -> refuse.accept(subscribed.refusal(failure))
-                                : () -> begin(subscribed, start, firstId, whom, outbound, inPlace));
+                                : () ->
+                                    begin(subscribed, start, resolved, whom, outbound, inPlace));
                   } catch (RejectedExecutionException e) {
                     refuse.accept(
                         new BrokerException(
@@ -122,7 +123,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   private void begin(
       SubscribedSubject subscribed,
       Start start,
-      long firstId,
+      SubscribedSubject.ResolvedStart resolved,
       Subscription.For whom,
       Outbound outbound,
       CompletableFuture<Subscription> inPlace) {
@@ -131,7 +132,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     subscribed.followElsewhere();
     // The first id is not enough for a time that has not come yet.
     long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
-    var subscription = new Subscription(subscribed, firstId, fromMillis, whom, outbound, context);
+    var subscription = new Subscription(subscribed, resolved, fromMillis, whom, outbound, context);
     subscribed.add(subscription, outbound.executor());
     // Read after the subscription was added: either endAll sees it there, or this sees the end.
     BrokerException refusal = ended;

@@ -36,6 +36,11 @@ public interface Outbound {
   /** Sends a progress frame: everything up to {@code headId} has been sent. */
   void sendProgress(long headId);
 
+  /** Sends an encoded rollback notice. A transport that may drop broadcasts must override this. */
+  default void sendRollback(byte[] frame) {
+    sendBroadcast(frame);
+  }
+
   /** Sends what was held back to fill a larger frame. Called after a run of messages. */
   void flush();
 

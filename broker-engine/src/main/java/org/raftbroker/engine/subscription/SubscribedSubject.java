@@ -3,6 +3,7 @@ package org.raftbroker.engine.subscription;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -215,11 +216,31 @@ final class SubscribedSubject implements Feeds.Receiver {
             });
   }
 
-  /** Returns the first id that a subscription wants. */
-  CompletableFuture<Long> firstId(Start start) {
+  /** Returns where a subscription starts. */
+  CompletableFuture<ResolvedStart> resolve(Start start) {
     // Starting with new messages, or at a time, requires the newest state.
     boolean upToDate = start instanceof Start.New || start instanceof Start.FromTime;
-    return shard().bounds(subject, upToDate).thenCompose(bounds -> firstId(start, bounds));
+    return shard()
+        .bounds(subject, upToDate)
+        .thenCompose(
+            bounds ->
+                firstId(start, bounds)
+                    .thenApply(id -> new ResolvedStart(id, rollback(start, bounds))));
+  }
+
+  /** A subscription's first ID, and the rollback notice that precedes its messages, if any. */
+  record ResolvedStart(long firstId, @Nullable RollbackNotice rollback) {}
+
+  record RollbackNotice(long headId, long pointMillis) {}
+
+  private static @Nullable RollbackNotice rollback(Start start, SubjectBounds bounds) {
+    if (!(start instanceof Start.FromId from)) {
+      return null;
+    }
+    OptionalLong point = bounds.rollbackOf(from.id() - 1, from.lastReceivedMillis());
+    return point.isEmpty()
+        ? null
+        : new RollbackNotice(Math.min(from.id() - 1, bounds.head()), point.getAsLong());
   }
 
   private CompletableFuture<Long> firstId(Start start, SubjectBounds bounds) {

@@ -4,6 +4,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.engine.subscription.SubscribedSubject.RollbackNotice;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
@@ -63,16 +65,18 @@ public final class Subscription {
   private boolean reading;
   private boolean drainScheduled;
   private boolean progressDue;
+  private @Nullable RollbackNotice pendingRollback;
 
   Subscription(
       SubscribedSubject subject,
-      long firstId,
+      SubscribedSubject.ResolvedStart start,
       long fromMillis,
       For whom,
       Outbound outbound,
       DeliveryContext context) {
     this.subject = subject;
-    this.nextId = firstId;
+    this.nextId = start.firstId();
+    this.pendingRollback = whom == For.CLIENT_WITH_PROGRESS ? start.rollback() : null;
     this.fromMillis = fromMillis;
     this.whom = whom;
     this.progressDue = whom != For.CLIENT;
@@ -92,6 +96,15 @@ public final class Subscription {
   void drain() {
     if (closed.get() || reading) {
       return;
+    }
+    if (pendingRollback != null) {
+      if (!isReady()) {
+        return;
+      }
+      outbound.sendRollback(
+          MessageFrame.rollback(pendingRollback.headId(), pendingRollback.pointMillis()));
+      outbound.flush();
+      pendingRollback = null;
     }
     // Read the head before the tail: messages up to this head that the tail lacks are in the store.
     long head = subject.head();

@@ -20,6 +20,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogGroupSettings;
+import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.raft.command.Submission;
@@ -179,6 +180,103 @@ final class RecoveryRulesTest {
     assertThat(ArchiveQuery.from(store.reader(), ORDERS, 2, nowMillis))
         .isEqualTo(new ArchiveQuery(ORDERS, 2, id - 1, List.of()));
     assertThat(ArchiveQuery.from(store.reader(), ORDERS, id, nowMillis).expected()).hasSize(1);
+  }
+
+  @Test
+  void reportsOnlyLostIdsBeforeAndAfterTheNextPublish() {
+    publish(ORDERS);
+    apply(new Command.ReserveIds(ORDERS, 5_000));
+    long point = recoverAnHourLater();
+
+    for (int i = 0; i < 2; i++) {
+      assertThat(bounds().rollbackOf(5_002, null)).hasValue(point);
+      assertThat(List.of(0L, 1L, 2L, 5_001L, SKIP + 5_001, SKIP + 5_002))
+          .allSatisfy(id -> assertThat(bounds().rollbackOf(id, null)).isEmpty());
+      publish(ORDERS);
+    }
+  }
+
+  @Test
+  void reportsASubjectThatWasLostEntirely() {
+    publish(INVOICES);
+    long point = recoverAnHourLater();
+
+    assertThat(bounds().rollbackOf(1, null)).hasValue(point);
+    long id = publish(ORDERS);
+    assertThat(bounds().rollbackOf(1, null)).hasValue(point);
+    assertThat(bounds().rollbackOf(id - 1, null)).isEmpty();
+  }
+
+  @Test
+  void reportsTheRecoveryThatLostAnIdOnce() {
+    publish(ORDERS);
+    long first = recoverAnHourLater();
+    long id = publish(ORDERS);
+    long second = recoverAnHourLater();
+    recoverAnHourLater();
+
+    assertThat(bounds().rollbackOf(2, null)).hasValue(first);
+    assertThat(bounds().rollbackOf(id, null)).isEmpty();
+    assertThat(bounds().rollbackOf(id + 1, null)).hasValue(second);
+    assertThat(bounds().rollbackOf(id + 1, second)).as("already notified").isEmpty();
+    assertThat(bounds().rollbackOf(id + 1, 0L)).as("nothing received").isEmpty();
+  }
+
+  @Test
+  void distinguishesPurgedMessagesFromLostMessages() {
+    publish(ORDERS);
+    long point = recoverAnHourLater();
+    long id = publish(ORDERS);
+
+    apply(new Command.PurgeSubject(ORDERS, id));
+
+    assertThat(bounds().rollbackOf(1, null)).isEmpty();
+    assertThat(bounds().rollbackOf(id, nowMillis)).isEmpty();
+    assertThat(bounds().rollbackOf(2, point + 1)).hasValue(point);
+  }
+
+  @Test
+  void distinguishesAForgottenSubjectFromALostSubject() {
+    apply(
+        new Command.ReplaceRetention(
+            1,
+            List.of(new RetentionPolicy(SubjectPattern.ALL, SubjectSettings.DEFAULT, false, 1))));
+    apply(new Command.PurgeSubject(ORDERS, publish(ORDERS)));
+    nowMillis += HOUR;
+    apply(new Command.ApplyRetention(List.of(ORDERS), List.of()));
+    apply(new Command.ApplyRetention(List.of(ORDERS), List.of()));
+    assertThat(store.reader().subject(ORDERS)).isNull();
+
+    long point = recoverAnHourLater();
+
+    assertThat(bounds().rollbackOf(1, null)).isEmpty();
+    assertThat(bounds().rollbackOf(1, point - HOUR)).isEmpty();
+    assertThat(bounds().rollbackOf(2, point + 1)).hasValue(point);
+  }
+
+  /** A restore from the databases reserves the IDs of unarchived messages. */
+  @Test
+  void reportsAReceivedMessageThatBecameAReservedId() {
+    publish(ORDERS);
+    nowMillis += HOUR;
+    apply(new Command.ReserveIds(ORDERS, 1));
+
+    long point = recoverAnHourLater();
+
+    assertThat(bounds().rollbackOf(1, point - HOUR)).isEmpty();
+    assertThat(bounds().rollbackOf(2, point - 1)).hasValue(point);
+  }
+
+  /** Returns the recovery point. */
+  private long recoverAnHourLater() {
+    long point = store.reader().lastTimeMillis();
+    nowMillis += HOUR;
+    recover(DEFAULT);
+    return point;
+  }
+
+  private SubjectBounds bounds() {
+    return SubjectBounds.read(store.reader(), ORDERS);
   }
 
   private Group group() {

@@ -158,6 +158,11 @@ final class StreamOutbound implements Outbound {
   }
 
   @Override
+  public void sendRollback(byte[] frame) {
+    send(frame);
+  }
+
+  @Override
   public void flush() {
     if (batched > 0) {
       call.sendMessage(batch);

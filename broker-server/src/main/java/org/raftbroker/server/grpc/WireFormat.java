@@ -110,7 +110,9 @@ record WireFormat(LimitsConfig limits) {
         if (request.getFromId() < 1) {
           throw startInvalid("from_id", request.getFromId(), "ids begin at 1");
         }
-        yield new Start.FromId(request.getFromId());
+        yield new Start.FromId(
+            request.getFromId(),
+            request.hasLastReceivedMillis() ? request.getLastReceivedMillis() : null);
       }
       case FROM_TIME_MILLIS -> {
         if (request.getFromTimeMillis() < 0) {

@@ -12,6 +12,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.peer.ArchiveResult;
 import org.raftbroker.proto.peer.BoundsResult;
+import org.raftbroker.proto.peer.PeerLostHistory;
 import org.raftbroker.proto.peer.PeerRefusal;
 import org.raftbroker.proto.peer.PeerSettings;
 import org.raftbroker.proto.peer.PeerSubject;
@@ -20,6 +21,7 @@ import org.raftbroker.proto.peer.RaftStateResult;
 import org.raftbroker.proto.peer.RangeResult;
 import org.raftbroker.proto.peer.ReplicaResult;
 import org.raftbroker.proto.peer.SubjectsResult;
+import org.raftbroker.raft.LostHistory;
 import org.raftbroker.raft.RaftState;
 import org.raftbroker.raft.SubjectBounds;
 import org.raftbroker.storage.ArchiveState;
@@ -79,12 +81,37 @@ final class ReplicaFormat {
 
   static ReplicaResult bounds(SubjectBounds bounds) {
     return ReplicaResult.newBuilder()
-        .setBounds(BoundsResult.newBuilder().setFirstId(bounds.firstId()).setHead(bounds.head()))
+        .setBounds(
+            BoundsResult.newBuilder()
+                .setFirstId(bounds.firstId())
+                .setHead(bounds.head())
+                .addAllLost(bounds.lost().stream().map(ReplicaFormat::lost).toList()))
         .build();
   }
 
   static SubjectBounds bounds(BoundsResult bounds) {
-    return new SubjectBounds(bounds.getFirstId(), bounds.getHead());
+    return new SubjectBounds(
+        bounds.getFirstId(),
+        bounds.getHead(),
+        bounds.getLostList().stream().map(ReplicaFormat::lost).toList());
+  }
+
+  private static PeerLostHistory lost(LostHistory lost) {
+    return PeerLostHistory.newBuilder()
+        .setPointMillis(lost.pointMillis())
+        .setUntilMillis(lost.untilMillis())
+        .setFromId(lost.ids().fromId())
+        .setToId(lost.ids().toId())
+        .setReservedFromId(lost.reservedFromId())
+        .build();
+  }
+
+  private static LostHistory lost(PeerLostHistory lost) {
+    return new LostHistory(
+        lost.getPointMillis(),
+        lost.getUntilMillis(),
+        new SubjectState.Gap(lost.getFromId(), lost.getToId()),
+        lost.getReservedFromId());
   }
 
   static ReplicaResult subjects(List<KnownSubject> subjects) {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.MessageBatch;
@@ -28,6 +29,8 @@ public final class Subscription implements AutoCloseable {
   private final Times times;
   private long nextId;
   private ByteString position = ByteString.EMPTY;
+  // See SubscribeRequest.last_received_millis.
+  private long lastReceivedMillis;
   private String node = "";
   private volatile @Nullable MessageStream stream;
   private volatile boolean closed;
@@ -67,7 +70,12 @@ public final class Subscription implements AutoCloseable {
       try {
         MessageResponse frame = current.take();
         advance(frame);
-        if (!frame.hasProgress() || options.progress()) {
+        if (frame.getProgress().hasRollback()) {
+          lastReceivedMillis = frame.getProgress().getRollback().getRecoveryPointMillis();
+          options
+              .listener()
+              .rolledBack(options.subject(), Instant.ofEpochMilli(lastReceivedMillis));
+        } else if (!frame.hasProgress() || options.progress()) {
           return frame;
         }
       } catch (StatusRuntimeException e) {
@@ -90,8 +98,12 @@ public final class Subscription implements AutoCloseable {
       position = frame.getPosition();
     } else if (frame.getId() != 0) {
       nextId = frame.getId() + 1;
-    } else if (frame.hasProgress() && options.start().equals(StartAt.newMessages())) {
+      lastReceivedMillis = frame.getPublishedAtMillis();
+    } else if (frame.hasProgress()
+        && lastReceivedMillis == 0
+        && options.start().equals(StartAt.newMessages())) {
       // "New" would be later after a break. All other starts keep their meaning.
+      // After a message, its ID must stay the resume point, because rollback detection uses it.
       nextId = Math.max(nextId, frame.getProgress().getHeadId() + 1);
     }
   }
@@ -138,9 +150,13 @@ public final class Subscription implements AutoCloseable {
   private void openAt(String candidate, Duration share) throws InterruptedException {
     // Progress frames give the position even if no message has been delivered yet.
     SubscribeRequest from = start().request();
-    SubscribeRequest request =
-        from.toBuilder().setSubject(options.subject()).setProgress(true).build();
-    MessageStream opened = MessageStream.open(nodes.channel(candidate), request, this::report);
+    SubscribeRequest.Builder request =
+        from.toBuilder().setSubject(options.subject()).setProgress(true);
+    if (from.hasFromId() && (nextId > 0 || lastReceivedMillis > 0)) {
+      request.setLastReceivedMillis(lastReceivedMillis);
+    }
+    MessageStream opened =
+        MessageStream.open(nodes.channel(candidate), request.build(), this::report);
     try {
       opened.awaitInPlace(share);
     } catch (StatusRuntimeException | InterruptedException e) {

@@ -25,6 +25,7 @@ import org.awaitility.Awaitility;
  *                                       publishes abcd with the header h=v, then reuses buffers
  * fetch SUBJECT ID                      id, body and traceparent
  * subscribe SUBJECT FROM_ID             ok; 0 is now. Later: received, progress, ended
+ *                                       and, for subjects under "handled.", rollback
  * unsubscribe -                         ok, when the subscription has ended
  * broadcast SUBJECT BODY                how many subscriptions got it
  * reserve SUBJECT COUNT                 the last id

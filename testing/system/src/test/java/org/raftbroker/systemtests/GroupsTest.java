@@ -261,7 +261,7 @@ class GroupsTest {
 
     try (Inbox<MessageResponse> second =
         Inbox.open(cluster.client(3), BrokerGrpc.getSubscribeMethod(), request.build())) {
-      assertThat(read(second, 19, received).getPosition().size()).isLessThanOrEqualTo(3 * 16);
+      assertThat(read(second, 19, received).getPosition().size()).isLessThanOrEqualTo(3 * 24);
       assertThat(
               cluster
                   .client(1)

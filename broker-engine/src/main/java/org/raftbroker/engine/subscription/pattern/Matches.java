@@ -5,6 +5,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import com.google.protobuf.UnsafeByteOperations;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.raftbroker.message.BrokerException;
@@ -19,6 +20,7 @@ import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.ShardPosition;
 import org.raftbroker.raft.ApplyListener;
+import org.raftbroker.raft.LostHistory;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.Shards;
@@ -165,6 +167,11 @@ public final class Matches implements ApplyListener, AutoCloseable {
           .local()
           .readBarrier()
           .thenApply(done -> nothingBefore(shard.reader().journalEnd()));
+    }
+    OptionalLong point = LostHistory.rollbackOf(shard.reader(), request.getReceivedMillis());
+    if (point.isPresent()) {
+      return completedFuture(
+          MatchResponse.newBuilder().setRecoveryPointMillis(point.getAsLong()).build());
     }
     SubjectPattern pattern = SubjectPattern.accepted(request.getPattern());
     HashRange range = expected(request);

@@ -148,7 +148,17 @@ public final class PatternDelivery {
       long timeMillis =
           Math.min(
               merged.getShards(parent).getTimeMillis(), merged.getShards(child).getTimeMillis());
-      merged.setShards(parent, Matches.toProto(JournalPosition.at(timeMillis))).removeShards(child);
+      long receivedMillis =
+          Math.max(
+              merged.getShards(parent).getReceivedMillis(),
+              merged.getShards(child).getReceivedMillis());
+      merged
+          .setShards(
+              parent,
+              ShardPosition.newBuilder()
+                  .setTimeMillis(timeMillis)
+                  .setReceivedMillis(receivedMillis))
+          .removeShards(child);
     }
     return merged.build();
   }

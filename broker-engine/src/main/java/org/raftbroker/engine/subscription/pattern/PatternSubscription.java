@@ -18,6 +18,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Progress;
+import org.raftbroker.proto.Rollback;
 import org.raftbroker.proto.peer.MatchMode;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
@@ -47,6 +48,10 @@ public final class PatternSubscription {
   // For the shards that have a backlog.
   private final Map<Integer, MatchMode> nextModes = new HashMap<>();
   private final BitSet idle = new BitSet();
+  // The shards that were checked for a rollback. Once is enough, because a recovery ends all
+  // streams.
+  private final BitSet checked = new BitSet();
+  private long reportedPointMillis = Long.MAX_VALUE;
   private long sentNanos;
   private boolean started;
   private volatile boolean closed;
@@ -90,6 +95,8 @@ public final class PatternSubscription {
             .setShards(position.getShardsCount())
             .setPattern(pattern.toString())
             .setFrom(hidden.getOrDefault(shard, position.getShards(shard)))
+            .setReceivedMillis(
+                progress && !checked.get(shard) ? position.getShards(shard).getReceivedMillis() : 0)
             .setMode(Objects.requireNonNullElse(nextModes.remove(shard), MatchMode.MATCH_MODE_POLL))
             .build();
     Supplier<CompletableFuture<Void>> delivery =
@@ -148,19 +155,27 @@ public final class PatternSubscription {
   }
 
   private void send(int shard, MatchResponse answer) {
+    if (answer.hasRecoveryPointMillis()) {
+      reportRollback(shard, answer.getRecoveryPointMillis());
+      return;
+    }
+    checked.set(shard);
     long nowMillis = patterns.clock.millis();
     int sent = 0;
     long bytes = 0;
     boolean isCut = false;
     for (MatchedMessage matched : answer.getMessagesList()) {
       ShardPosition before = position.getShards(shard);
+      ShardPosition after =
+          withReceived(
+              matched.getAfter(), Math.max(before.getReceivedMillis(), publishedAtMillis(matched)));
       StoredMessage message =
           StoredMessage.ofFrame(
               Subject.accepted(matched.getSubject()),
               MessageFrame.withPosition(
-                  matched.getMessage(),
-                  position.setShards(shard, matched.getAfter()).build().toByteString()));
+                  matched.getMessage(), position.setShards(shard, after).build().toByteString()));
       if (message.isExpiredAt(nowMillis)) {
+        position.setShards(shard, withReceived(after, before.getReceivedMillis()));
         continue;
       }
       isCut = !isReady() || !outbound.hasRoomFor(message);
@@ -192,10 +207,39 @@ public final class PatternSubscription {
     onReady();
   }
 
+  /**
+   * Sends a notice unless an earlier notice covers it. If the transport is not ready, the next read
+   * repeats the check.
+   */
+  private void reportRollback(int shard, long pointMillis) {
+    if (isReady()) {
+      position.setShards(shard, withReceived(position.getShards(shard), pointMillis));
+      if (pointMillis < reportedPointMillis) {
+        reportedPointMillis = pointMillis;
+        Rollback rollback = Rollback.newBuilder().setRecoveryPointMillis(pointMillis).build();
+        outbound.sendRollback(frameOf(Progress.newBuilder().setRollback(rollback).build()));
+        outbound.flush();
+      }
+    }
+    idle.set(shard);
+    onReady();
+  }
+
+  private static long publishedAtMillis(MatchedMessage matched) {
+    // A journal position has the message's time, which saves copying the frame.
+    return matched.getAfter().getUntilMillis() == 0
+        ? matched.getAfter().getTimeMillis()
+        : MessageFrame.publishedAtMillis(matched.getMessage().toByteArray());
+  }
+
+  private static ShardPosition withReceived(ShardPosition position, long receivedMillis) {
+    return position.toBuilder().setReceivedMillis(receivedMillis).build();
+  }
+
   private void advance(int shard, ShardPosition next) {
     if (next.getSubject().isEmpty() || pattern.matches(Subject.accepted(next.getSubject()))) {
       hidden.remove(shard);
-      position.setShards(shard, next);
+      position.setShards(shard, withReceived(next, position.getShards(shard).getReceivedMillis()));
     } else {
       hidden.put(shard, next);
     }
@@ -204,13 +248,16 @@ public final class PatternSubscription {
   private void sendProgress() {
     if (progress && isReady()) {
       sentNanos = patterns.scheduler.nanoTime();
-      outbound.sendBroadcast(
-          MessageResponse.newBuilder()
-              .setProgress(Progress.getDefaultInstance())
-              .setPosition(position.build().toByteString())
-              .build()
-              .toByteArray());
+      outbound.sendBroadcast(frameOf(Progress.getDefaultInstance()));
     }
+  }
+
+  private byte[] frameOf(Progress content) {
+    return MessageResponse.newBuilder()
+        .setProgress(content)
+        .setPosition(position.build().toByteString())
+        .build()
+        .toByteArray();
   }
 
   private boolean isReady() {

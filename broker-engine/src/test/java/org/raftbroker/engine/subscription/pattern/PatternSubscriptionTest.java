@@ -3,9 +3,12 @@ package org.raftbroker.engine.subscription.pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -22,6 +25,7 @@ import org.raftbroker.engine.subscription.Start;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.proto.peer.PatternPosition;
@@ -101,6 +105,60 @@ final class PatternSubscriptionTest {
               () -> assertThat(client.frames).anyMatch(frame -> frame.contains("orders.unread")));
       subscription.cancel();
     }
+  }
+
+  @Test
+  void reportsARollbackOnceAndOnlyIfAReceivedMessageWasLost(@TempDir Path directory)
+      throws IOException {
+    try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20)) {
+      leader.publish(Stream.of("orders.kept"));
+      long point = leader.shard.reader().lastTimeMillis();
+      leader.moveClock(Duration.ofHours(1));
+      leader.recover();
+      leader.publish(Stream.of("orders.new"));
+      var intact =
+          ShardPosition.newBuilder().setTimeMillis(point + 9).setReceivedMillis(point).build();
+      var lost = intact.toBuilder().setReceivedMillis(point + 1);
+      var position = PatternPosition.newBuilder().addShards(intact);
+
+      assertThat(notices(leader, position.build().toByteString())).isEmpty();
+
+      // The lost message came from a shard whose split the recovery has undone.
+      List<MessageResponse> notices =
+          notices(leader, position.addShards(lost).build().toByteString());
+      assertThat(notices)
+          .map(frame -> frame.getProgress().getRollback().getRecoveryPointMillis())
+          .containsExactly(point);
+      assertThat(notices(leader, notices.get(0).getPosition())).isEmpty();
+    }
+  }
+
+  /** Resumes from a position, and returns the rollback notices up to the message of orders.new. */
+  private static List<MessageResponse> notices(LeaderOfOne leader, ByteString position)
+      throws IOException {
+    Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
+    try (Matches matches = new Matches(leader.shards, leader.timer)) {
+      PatternSubscription subscription =
+          new PatternDelivery(
+                  leader.shards,
+                  matches,
+                  new NoPeers(),
+                  leader,
+                  leader.timer,
+                  (messages, bytes) -> {})
+              .subscribe(SubjectPattern.ALL, new Start.FromPosition(position), true, client)
+              .join();
+      leader.timer.execute(subscription::onReady);
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .until(() -> client.frames.stream().anyMatch(frame -> frame.contains("orders.new")));
+      subscription.cancel();
+    }
+    List<MessageResponse> frames = new ArrayList<>();
+    for (String frame : client.frames) {
+      frames.add(MessageResponse.parseFrom(frame.getBytes(StandardCharsets.ISO_8859_1)));
+    }
+    return frames.stream().filter(frame -> frame.getProgress().hasRollback()).toList();
   }
 
   private record NoPeers() implements PatternDelivery.Elsewhere {

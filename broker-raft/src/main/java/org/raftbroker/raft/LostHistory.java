@@ -1,0 +1,114 @@
+package org.raftbroker.raft;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.Subject;
+import org.raftbroker.message.SubjectPattern;
+import org.raftbroker.retention.Recovery;
+import org.raftbroker.retention.Retention;
+import org.raftbroker.storage.Changes.ReservedRange;
+import org.raftbroker.storage.ShardReader;
+import org.raftbroker.storage.SubjectState;
+import org.raftbroker.storage.SubjectState.Gap;
+
+/**
+ * The part of a subject's history that one disaster recovery has lost.
+ *
+ * @param pointMillis the recovery point
+ * @param untilMillis the time of the recovery
+ * @param ids the skipped IDs; empty if they can no longer be distinguished from removed messages
+ * @param reservedFromId the start of the reserved IDs directly before {@code ids}, or else of
+ *     {@code ids}. A restore from the databases turns unarchived messages into reserved IDs
+ */
+public record LostHistory(long pointMillis, long untilMillis, Gap ids, long reservedFromId) {
+  private static final Gap UNKNOWN = new Gap(1, 0);
+
+  /** Returns the recovery point if a shard has lost its messages of a publish time. */
+  public static OptionalLong rollbackOf(ShardReader reader, long publishedAtMillis) {
+    return reader.retention().recoveries().stream()
+        .filter(recovery -> recovery.hasLost(publishedAtMillis))
+        .mapToLong(Recovery::pointMillis)
+        .findFirst();
+  }
+
+  /** Returns one element per recovery of the subject's shard, oldest first. */
+  static List<LostHistory> of(Subject subject, @Nullable SubjectState state, ShardReader reader) {
+    Retention retention = reader.retention();
+    List<Recovery> recoveries = retention.recoveries();
+    if (recoveries.isEmpty()) {
+      return List.of();
+    }
+    Deque<Gap> gaps = gaps(subject, state, retention);
+    List<LostHistory> lost = new ArrayList<>();
+    // Retention drops the oldest gaps, and an idle subject has one gap for several recoveries.
+    for (int i = recoveries.size() - 1; i >= 0; i--) {
+      Recovery recovery = recoveries.get(i);
+      Gap ids = takeLast(gaps, recovery.skippedIdsOf(subject));
+      ReservedRange reserved =
+          ids.fromId() > 1 ? reader.reservedRange(subject, ids.fromId() - 1) : null;
+      long reservedFromId = reserved == null ? ids.fromId() : reserved.fromId();
+      lost.add(
+          0, new LostHistory(recovery.pointMillis(), recovery.timeMillis(), ids, reservedFromId));
+    }
+    return lost;
+  }
+
+  /** Returns the known gaps in ID order, including the gap before the subject's next ID. */
+  private static Deque<Gap> gaps(
+      Subject subject, @Nullable SubjectState state, Retention retention) {
+    Deque<Gap> gaps = new ArrayDeque<>();
+    boolean mayBeForgotten =
+        retention.floors().keySet().stream()
+            .anyMatch(pattern -> SubjectPattern.accepted(pattern).matches(subject));
+    if (!mayBeForgotten) {
+      long floor = retention.restoreFloor();
+      for (Recovery recovery : retention.recoveries()) {
+        if (state != null && state.createdAtMillis() < recovery.logMillis()) {
+          floor -= recovery.skippedIds();
+        }
+      }
+      // The subject began at this floor, so only a lost history can have assigned lower IDs.
+      if (state == null || state.firstId() == floor + 1) {
+        gaps.add(new Gap(1, floor));
+      }
+    }
+    if (state != null) {
+      gaps.addAll(state.kept().gaps());
+      gaps.add(new Gap(state.lastId() + 1, state.highestUsedId(subject, retention)));
+    }
+    return gaps;
+  }
+
+  /**
+   * Takes a recovery's IDs from the last gap that is large enough; smaller gaps are reservations.
+   */
+  private static Gap takeLast(Deque<Gap> gaps, long count) {
+    while (count > 0 && !gaps.isEmpty()) {
+      Gap gap = gaps.removeLast();
+      if (gap.toId() - gap.fromId() + 1 >= count) {
+        gaps.add(new Gap(gap.fromId(), gap.toId() - count));
+        // The whole gap, because a floor may have enlarged it. Older recoveries take precedence.
+        return gap;
+      }
+    }
+    return UNKNOWN;
+  }
+
+  /** Excludes the last skipped ID, because starting at the first new message implies no loss. */
+  boolean containsId(long id) {
+    return ids.fromId() <= id && id < ids.toId();
+  }
+
+  /** Returns whether an ID that is known to have had a message no longer has one. */
+  boolean containsMessageId(long id) {
+    return reservedFromId <= id && id <= ids.toId();
+  }
+
+  boolean containsTime(long publishedAtMillis) {
+    return pointMillis < publishedAtMillis && publishedAtMillis < untilMillis;
+  }
+}
