@@ -132,7 +132,8 @@ public final class LeaderOfOne
     store.write(
         new RecoveryRules(store.view(), term.get(), store.appliedIndex() + 1)
             .recover(
-                new IdSkip(1_000, false, 0).decide(store.view(), millis(), false),
+                new IdSkip(1_000, false, 0)
+                    .decide(store.view(), store.view().lastTimeMillis(), millis(), false),
                 HashRange.ALL,
                 null));
   }

@@ -9,13 +9,16 @@ import org.raftbroker.proto.log.LogRecovery;
  * A disaster recovery that rolled a shard back. The lost history may have assigned IDs, so each
  * subject skips a range of IDs before its next message or reservation.
  *
+ * @param pointMillis the recovery point, up to which all messages were recovered. For the
+ *     databases, it may be much earlier than their metadata snapshot
  * @param logMillis the log time just after the last recovered entry
- * @param timeMillis the wall-clock time of the recovery; history between the two times is lost
+ * @param timeMillis the wall-clock time of the recovery; history since the recovery point is lost
  * @param skippedIds the number of IDs that a subject skips, unless it is a busy subject
  * @param busySubjects larger skips by subject name
  * @param isDrill whether the original cluster still runs, and still owns the databases
  */
 public record Recovery(
+    long pointMillis,
     long logMillis,
     long timeMillis,
     long skippedIds,
@@ -29,18 +32,14 @@ public record Recovery(
     return busySubjects.getOrDefault(subject.name(), skippedIds);
   }
 
-  /** Returns the recovery point: the log time up to which all messages were recovered. */
-  public long pointMillis() {
-    return logMillis - 1;
-  }
-
   /** Returns whether a publish time belongs to the lost history. */
   public boolean hasLost(long publishedAtMillis) {
-    return pointMillis() < publishedAtMillis && publishedAtMillis < timeMillis;
+    return pointMillis < publishedAtMillis && publishedAtMillis < timeMillis;
   }
 
   LogRecovery toProto() {
     return LogRecovery.newBuilder()
+        .setPointMillis(pointMillis)
         .setLogMillis(logMillis)
         .setTimeMillis(timeMillis)
         .setSkippedIds(skippedIds)
@@ -51,6 +50,7 @@ public record Recovery(
 
   static Recovery of(LogRecovery proto) {
     return new Recovery(
+        proto.getPointMillis(),
         proto.getLogMillis(),
         proto.getTimeMillis(),
         proto.getSkippedIds(),

@@ -63,6 +63,7 @@ public interface Catalog extends AutoCloseable {
    * are rejected from then on.
    *
    * @param range the subjects of the shard's store; all subjects if it was never split
+   * @param recoveryPointMillis see {@link ArchiveStep}
    * @param pages the shard's whole state; read only if the catalog is behind
    * @param isForgotten whether a subject of the catalog belongs to this shard, and no longer exists
    * @return whether the catalog was behind
@@ -73,6 +74,7 @@ public interface Catalog extends AutoCloseable {
       HashRange range,
       ArchiveState state,
       long nowMillis,
+      long recoveryPointMillis,
       Iterator<Page> pages,
       Predicate<Subject> isForgotten);
 
@@ -87,7 +89,7 @@ public interface Catalog extends AutoCloseable {
    *
    * @param incarnation number of the newest incarnation
    * @param archivedIndex log index of the last entry that is completely archived; -1 if none
-   * @param archivedAtMillis when that was recorded; 0 if never
+   * @param archivedAtMillis the recovery point of that index; 0 if none was recorded
    * @param backlogMessages messages that were not archived at that time
    */
   record ArchivedShard(
@@ -132,6 +134,7 @@ public interface Catalog extends AutoCloseable {
    * @param subjects those that the step changed, with absolute values
    * @param reserved runs of reserved ids that are new or became longer
    * @param backlogMessages messages that are not archived yet
+   * @param recoveryPointMillis the log time up to which all messages are archived after this step
    */
   record ArchiveStep(
       int shard,
@@ -142,7 +145,8 @@ public interface Catalog extends AutoCloseable {
       List<ArchivedSubject> subjects,
       List<Changes.ReservedRange> reserved,
       long backlogMessages,
-      long atMillis) {
+      long atMillis,
+      long recoveryPointMillis) {
     public ArchiveStep {
       forgotten = List.copyOf(forgotten);
       subjects = List.copyOf(subjects);

@@ -30,8 +30,11 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
 
   private static final int PAGE_SUBJECTS = 1_000;
 
-  /** Returns the recovery of a shard at a wall-clock time. Reads all its subjects. */
-  public Recovery decide(ShardView view, long timeMillis, boolean isDrill) {
+  /**
+   * Returns the recovery of a shard from a recovery point, at a wall-clock time. Reads all its
+   * subjects.
+   */
+  public Recovery decide(ShardView view, long pointMillis, long timeMillis, boolean isDrill) {
     long offset = Math.max(0, earlierTotal - view.retention().skippedIds());
     long skippedIds = offset + minIds;
     var busy = new PriorityQueue<Map.Entry<String, Long>>(Map.Entry.comparingByValue());
@@ -39,9 +42,7 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
     while (!page.isEmpty()) {
       for (KnownSubject known : page) {
         long ids =
-            offset
-                + (long)
-                    (RATE_FACTOR * idsPerMilli(view, known) * (timeMillis - view.lastTimeMillis()));
+            offset + (long) (RATE_FACTOR * idsPerMilli(view, known) * (timeMillis - pointMillis));
         if (ids > skippedIds) {
           busy.add(Map.entry(known.subject().name(), ids));
         }
@@ -52,6 +53,7 @@ public record IdSkip(long minIds, boolean followsRates, long earlierTotal) {
       page = view.subjects("", page.get(page.size() - 1).subject().name(), PAGE_SUBJECTS);
     }
     return new Recovery(
+        pointMillis,
         view.lastTimeMillis() + 1,
         timeMillis,
         skippedIds,

@@ -167,6 +167,7 @@ final class ShardArchiver {
         range,
         state,
         context.nowMillis(),
+        recoveryPointMillis(state.archivedIndex()),
         new CatalogPages(reader),
         this::isForgotten)) {
       log.atInfo()
@@ -405,7 +406,22 @@ final class ShardArchiver {
         subjects,
         reserved,
         reader.archive().backlogMessages() - step.messages,
-        context.nowMillis());
+        context.nowMillis(),
+        recoveryPointMillis(step.upToIndex));
+  }
+
+  /** Returns the log time just before the oldest message that follows a log index. */
+  private long recoveryPointMillis(long archivedIndex) {
+    long lastTimeMillis = reader.lastTimeMillis(); // first, because the backlog grows meanwhile
+    return reader.backlog(archivedIndex, config.maxStepMessages(), config.maxStepBytes()).stream()
+        .filter(run -> run.messages() > 0 && range.contains(run.subject()))
+        .flatMap(
+            run ->
+                reader.stored(run.subject(), run.fromId(), 1).stream()
+                    .filter(message -> message.id() <= run.toId()))
+        .mapToLong(message -> MessageFrame.publishedAtMillis(message.frame()) - 1)
+        .findFirst()
+        .orElse(lastTimeMillis);
   }
 
   /** Returns a subject as it is after these runs were archived. */

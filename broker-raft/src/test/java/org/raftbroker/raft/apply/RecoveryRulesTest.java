@@ -284,7 +284,7 @@ final class RecoveryRulesTest {
   }
 
   private void recover(IdSkip skip) {
-    Recovery recovery = skip.decide(store.view(), nowMillis, false);
+    Recovery recovery = skip.decide(store.view(), store.view().lastTimeMillis(), nowMillis, false);
     store.write(
         new RecoveryRules(store.view(), 1, store.appliedIndex() + 1)
             .recover(recovery, HashRange.ALL, null));

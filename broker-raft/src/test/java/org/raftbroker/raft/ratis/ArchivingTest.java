@@ -53,6 +53,7 @@ import org.raftbroker.group.Step;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
+import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
@@ -141,6 +142,7 @@ final class ArchivingTest {
   private final AtomicReference<@Nullable CrashPoint> crashAt = new AtomicReference<>();
   private volatile long searchMillis;
   private volatile boolean skipsRemovals;
+  private volatile boolean rejectsWrites;
   private int level = FeatureLevel.ISOLATION;
   private final AtomicReference<@Nullable Durability> durability = new AtomicReference<>();
   private ArchiveConfig config = SMALL_STEPS;
@@ -571,6 +573,30 @@ final class ArchivingTest {
       await()
           .atMost(ThreeReplicas.PATIENCE)
           .until(() -> ids(archive.read(orders, 1, 100, 1 << 20).get()).equals(List.of(99L, 100L)));
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  /** The recovery point used to be the time of the last step, however large the backlog was. */
+  @Test
+  void theRecoveryPointPrecedesTheOldestUnarchivedMessage() throws Exception {
+    keepLocalCopies();
+    try (ThreeReplicas cluster = start("first")) {
+      ReplicatedShard shard = cluster.node("n1").shard(0);
+      durability.set(Durability.PENDING);
+      publish(cluster.node("n1"), orders, 1, 1);
+      await().atMost(ThreeReplicas.PATIENCE).until(() -> archive.message(orders, 1).get() != null);
+      rejectsWrites = true;
+      publish(cluster.node("n1"), orders, 2, 2);
+      cluster.running().forEach(node -> node.shard(0).readBarrier().join());
+
+      durability.set(null);
+      await().atMost(ThreeReplicas.PATIENCE).until(() -> !catalog.subjects(0, "", 1).isEmpty());
+
+      byte[] unarchived = shard.reader().stored(orders, 2, 1).get(0).frame();
+      assertThat(catalog.shard(0).orElseThrow().archivedAtMillis())
+          .isEqualTo(MessageFrame.publishedAtMillis(unarchived) - 1);
     } finally {
       stopArchivers();
     }
@@ -1037,6 +1063,9 @@ final class ArchivingTest {
     public CompletableFuture<Receipt> write(
         List<StoredMessage> messages, ToLongFunction<Subject> startIds, long nowMillis) {
       crash(CrashPoint.BEFORE_ARCHIVE);
+      if (rejectsWrites) {
+        throw new ArchiveException("the test rejects writes");
+      }
       return archive
           .write(messages, startIds, nowMillis)
           .whenComplete((receipt, failure) -> crash(CrashPoint.AFTER_ARCHIVE));
@@ -1120,9 +1149,11 @@ final class ArchivingTest {
         HashRange range,
         ArchiveState state,
         long nowMillis,
+        long recoveryPointMillis,
         Iterator<Page> pages,
         Predicate<Subject> isForgotten) {
-      return catalog.resynchronize(shard, range, state, nowMillis, pages, isForgotten);
+      return catalog.resynchronize(
+          shard, range, state, nowMillis, recoveryPointMillis, pages, isForgotten);
     }
 
     @Override

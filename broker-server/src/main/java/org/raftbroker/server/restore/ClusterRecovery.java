@@ -233,9 +233,13 @@ public final class ClusterRecovery {
           "the recovered cluster has messages in Cassandra; set archive.enabled, and name its databases");
     }
     ShardRecovery source = RecoveryPlans.sourceOf(plan, layout, shard);
+    long pointMillis =
+        source.getSource() == Source.DATABASES && source.getPointMillis() > 0
+            ? source.getPointMillis()
+            : replica.view().lastTimeMillis();
     Recovery recovery =
         new IdSkip(source.getMinSkippedIds(), !plan.getFixedSkip(), source.getEarlierSkippedIds())
-            .decide(replica.view(), plan.getTimeMillis(), plan.getDrill());
+            .decide(replica.view(), pointMillis, plan.getTimeMillis(), plan.getDrill());
     HashRange range =
         layout.range(shard).modulus() == layout.first() ? HashRange.ALL : layout.range(shard);
     ByteString map =
@@ -256,7 +260,7 @@ public final class ClusterRecovery {
         .addKeyValue("idRule", RecoveryPlans.idRule(plan, source))
         .log(
             shard == 0
-                ? "shard recovered; groups are paused; keys and permissions that were revoked after the recovery point are valid again"
+                ? "shard recovered; groups and retention are paused; keys and permissions that were revoked after the recovery point are valid again"
                 : "shard recovered");
   }
 

@@ -35,7 +35,7 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
    */
   private static final long STORED_SKIP = 2 * ArchiveState.MAX_BACKLOG_IDS;
 
-  /** The databases lack the messages that Cassandra had not fsynced at their recovery point. */
+  /** The databases lack idempotency keys and recent settlements, so they must be clearly newer. */
   private static final long DATABASE_LAG_MILLIS = 60_000;
 
   private static final Comparator<ShardRecovery> BY_RECENCY =

@@ -105,7 +105,7 @@ public final class RecoveryPlans {
     if (shard.getSource() != Source.DATABASES) {
       return "later messages, " + metadata;
     }
-    return "messages that were not archived by then; idempotency keys; "
+    return "later messages; idempotency keys; "
         + (shard.getSnapshotMillis() == 0
             ? "all " + metadata
             : metadata + " after " + Instant.ofEpochMilli(shard.getSnapshotMillis()));

@@ -272,6 +272,7 @@ public final class PostgresCatalog implements Catalog {
       HashRange range,
       ArchiveState state,
       long nowMillis,
+      long recoveryPointMillis,
       Iterator<Page> pages,
       Predicate<Subject> isForgotten) {
     ArchiveStep all =
@@ -284,7 +285,8 @@ public final class PostgresCatalog implements Catalog {
             List.of(),
             List.of(),
             state.backlogMessages(),
-            nowMillis);
+            nowMillis,
+            recoveryPointMillis);
     return database.call(
         connection -> {
           // The catalog may be empty, or from before the last recovery.
@@ -359,7 +361,7 @@ public final class PostgresCatalog implements Catalog {
             connection,
             ADVANCE,
             step.upToIndex(),
-            time(step.atMillis()),
+            time(step.recoveryPointMillis()),
             step.backlogMessages(),
             step.shard(),
             step.incarnation().number(),

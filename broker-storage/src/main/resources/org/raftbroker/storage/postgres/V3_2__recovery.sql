@@ -29,3 +29,5 @@ CREATE TABLE recoveries (
   PRIMARY KEY (time_millis, skipped_ids)
 );
 COMMENT ON TABLE recoveries IS 'The total of skipped IDs after each recovery, so that the next recovery does not reuse them.';
+
+COMMENT ON COLUMN shards.archived_at IS 'The recovery point: all messages published up to this time are archived. Null if unknown.';

@@ -321,6 +321,6 @@ final class OutageTest {
   }
 
   private static ArchiveStep step(long index) {
-    return new ArchiveStep(0, LIFE, -1, index, List.of(), List.of(), List.of(), 0, 1);
+    return new ArchiveStep(0, LIFE, -1, index, List.of(), List.of(), List.of(), 0, 1, 1);
   }
 }

@@ -106,6 +106,7 @@ final class PostgresCatalogTest {
             List.of(orders),
             List.of(new ReservedRange(ORDERS, 7, 8)),
             17,
+            NOW,
             NOW));
 
     assertThat(catalog.shard(1)).contains(new ArchivedShard(1, 1, 42, NOW, 17, 1));
@@ -223,10 +224,11 @@ final class PostgresCatalogTest {
     assertThatThrownBy(
             () ->
                 catalog.record(
-                    new ArchiveStep(0, second, -1, 1, List.of(), List.of(), List.of(), 0, NOW)))
+                    new ArchiveStep(
+                        0, second, -1, 1, List.of(), List.of(), List.of(), 0, NOW, NOW)))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("another cluster has taken over shard 0");
-    catalog.record(new ArchiveStep(0, first, -1, 1, List.of(), List.of(), List.of(), 0, NOW));
+    catalog.record(new ArchiveStep(0, first, -1, 1, List.of(), List.of(), List.of(), 0, NOW, NOW));
     assertThat(catalog.shard(0).orElseThrow().archivedIndex()).isEqualTo(1);
   }
 
@@ -238,7 +240,7 @@ final class PostgresCatalogTest {
         List.of(subject("orders", 20, 20), subject("later", 1, 1)),
         new ReservedRange(ORDERS, 8, 9));
     ArchiveStep ofSplitShard =
-        new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW);
+        new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW, NOW);
     catalog.record(ofSplitShard);
     var recovered = new Catalog.Page(List.of(subject("orders", 7, 7)), List.of());
 
@@ -246,6 +248,7 @@ final class PostgresCatalogTest {
         0,
         HashRange.ALL,
         new ArchiveState(Incarnation.ofRecovery(NOW), true),
+        NOW + 1,
         NOW + 1,
         List.of(recovered).iterator(),
         subject -> false);
@@ -263,7 +266,8 @@ final class PostgresCatalogTest {
     assertThat(tables.snapshots()).as("below feature level 3").isEmpty();
     catalog.claim("archive");
     catalog.open(0, life(1));
-    catalog.record(new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW));
+    catalog.record(
+        new ArchiveStep(3, life(1), -1, 6, List.of(), List.of(), List.of(), 0, NOW, NOW));
     HashRange parent = new HashRange(0, 3);
 
     saveSnapshot(parent, 1);
@@ -524,7 +528,7 @@ final class PostgresCatalogTest {
 
   private Object record(long index, List<ArchivedSubject> subjects, ReservedRange... runs) {
     catalog.record(
-        new ArchiveStep(0, life(1), -1, index, List.of(), subjects, List.of(runs), 0, NOW));
+        new ArchiveStep(0, life(1), -1, index, List.of(), subjects, List.of(runs), 0, NOW, NOW));
     return index;
   }
 

@@ -175,6 +175,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
       HashRange range,
       ArchiveState state,
       long nowMillis,
+      long recoveryPointMillis,
       Iterator<Page> pages,
       Predicate<Subject> isForgotten) {
     return false;
