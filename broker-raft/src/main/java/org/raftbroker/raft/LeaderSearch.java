@@ -146,7 +146,7 @@ final class LeaderSearch {
             .whenComplete(
                 (none, failure) ->
                     contact.endProbe(
-                        isDiskFull(failure)
+                        failure != null && Peers.isPublishError(failure)
                             ? BrokerException.of(failure, Reason.DISK_FULL)
                             : null));
   }
@@ -176,12 +176,8 @@ final class LeaderSearch {
     return isNew;
   }
 
-  private static boolean isDiskFull(@Nullable Throwable failure) {
-    return failure != null && BrokerException.reasonOf(failure) == Reason.DISK_FULL;
-  }
-
   private synchronized void learn(String memberId, @Nullable Throwable failure) {
-    if (failure == null || isDiskFull(failure)) {
+    if (failure == null || Peers.isPublishError(failure)) {
       contact.reset();
       leader = memberId;
       denied.clear();

@@ -2,6 +2,8 @@ package org.raftbroker.raft;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.raftbroker.message.BrokerException;
+import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
@@ -13,7 +15,7 @@ public interface Peers {
    * holds a lock.
    *
    * @param submissions may be empty, to ask only whether the member leads; a leader that refuses
-   *     publishes then fails with that refusal, {@code DISK_FULL}
+   *     publishes then fails with that error; see {@link #isPublishError}
    * @return one outcome for each submission; fails with {@link NotLeaderException} if the member
    *     does not lead but knows the leader, and with any other exception if it knows no leader, is
    *     unreachable, refuses, or the connection breaks. After a failure, the submissions may or may
@@ -29,4 +31,10 @@ public interface Peers {
    * @throws RuntimeException of any kind, if the member is unreachable
    */
   ShardQueries replica(String memberId, int shard);
+
+  /** Returns whether a failure is a leader's response that it accepts no publishes. */
+  static boolean isPublishError(Throwable failure) {
+    Reason reason = BrokerException.reasonOf(failure);
+    return reason == Reason.DISK_FULL || reason == Reason.ARCHIVE_NOT_OPEN;
+  }
 }

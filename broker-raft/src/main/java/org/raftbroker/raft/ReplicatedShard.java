@@ -70,6 +70,7 @@ public final class ReplicatedShard implements Shard {
   // The shards that this node has seen it split into, and their subjects at that time.
   private final List<Child> children = new CopyOnWriteArrayList<>();
   private volatile HashRange range;
+  private volatile @Nullable BrokerException fence;
   private volatile Supplier<Tenants> tenants = () -> Tenants.NONE;
 
   private record Child(HashRange range, ReplicatedShard shard) {}
@@ -250,14 +251,24 @@ public final class ReplicatedShard implements Shard {
     if (refusal == null && !leaders.leads()) {
       leaders.probe(BUSY_PROBE_MILLIS);
     }
-    return refusal == null ? diskFull() : refusal;
+    return refusal == null ? publishError() : refusal;
   }
 
-  /** Returns why the disks leave no room for publishes; null if they do, as far as is known. */
-  public @Nullable BrokerException diskFull() {
+  /** Rejects publishes while this node leads the shard; null accepts them again. */
+  public void fence(@Nullable BrokerException error) {
+    fence = error;
+  }
+
+  /** Returns why the leader rejects publishes, because of full disks or a fence; else null. */
+  public @Nullable BrokerException publishError() {
     return leaders.leads() || leaders.leaderHint() == null
-        ? replica.diskFull()
+        ? ownPublishError()
         : leaders.contact.refusal();
+  }
+
+  private @Nullable BrokerException ownPublishError() {
+    BrokerException fenced = fence;
+    return fenced == null ? replica.diskFull() : fenced;
   }
 
   /** Returns whether this node's disk needs the rest of its reserve for a purge. */
@@ -362,9 +373,9 @@ public final class ReplicatedShard implements Shard {
     if (!leaders.leads()) {
       return CompletableFuture.failedFuture(notLeading());
     }
-    BrokerException diskFull = submissions.isEmpty() ? replica.diskFull() : null;
-    if (diskFull != null) {
-      return CompletableFuture.failedFuture(diskFull);
+    BrokerException error = submissions.isEmpty() ? ownPublishError() : null;
+    if (error != null) {
+      return CompletableFuture.failedFuture(error);
     }
     if (awaitsOpening() && !areOfTheClusterMap(submissions)) {
       return CompletableFuture.failedFuture(

@@ -540,9 +540,9 @@ public final class BrokerNode {
     }
     // Full disks leave a node ready, so that workers, readers and purges still reach it.
     for (ReplicatedShard shard : ratis.shards().all()) {
-      BrokerException full = shard.diskFull();
-      if (full != null) {
-        reasons.add("shard " + shard.number() + " refuses publishes: " + full.getMessage());
+      BrokerException error = shard.publishError();
+      if (error != null) {
+        reasons.add("shard " + shard.number() + " refuses publishes: " + error.getMessage());
       }
     }
     if (sharedStorage != null) {

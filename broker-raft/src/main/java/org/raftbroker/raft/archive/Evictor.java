@@ -128,7 +128,7 @@ final class Evictor {
   }
 
   private long budgetBytes() {
-    return shard.diskFull() != null
+    return shard.publishError() != null
         ? 0
         : context.localBudgetBytes().getAsLong() / shard.range().modulus();
   }

@@ -230,7 +230,12 @@ final class Resynchronizer {
     return archive.durability(lastRepair) == Durability.DURABLE;
   }
 
-  StepResult step() throws InterruptedException {
+  /**
+   * Does one step.
+   *
+   * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
+   */
+  StepResult step(boolean mayRemove) throws InterruptedException {
     return switch (phase) {
       case IN_SYNC -> {
         if (context.nanoTime() - nextCheckNanos >= 0) {
@@ -243,6 +248,9 @@ final class Resynchronizer {
       case LOCAL_COPIES -> compareLocalCopies();
       case EVICTED_RANGES -> compareEvictedRanges();
       case REMOVED_MESSAGES -> {
+        if (!mayRemove) {
+          yield StepResult.IDLE;
+        }
         if (!removals.step()) {
           begin(Phase.CONFIRMING);
         }

@@ -11,9 +11,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
@@ -32,6 +34,7 @@ import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
+import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,6 +88,7 @@ final class ShardArchiver {
   private long nextCatalogCheckNanos;
   private long nextRemovalNanos;
   private boolean protectsBackups;
+  private boolean isTakenOver;
 
   // The subject after which removals continue, because busy subjects are always due.
   private @Nullable SubjectState removalCursor;
@@ -130,10 +134,27 @@ final class ShardArchiver {
     if (state.archivedIndex() < 0 && !isTiered() && shard.isRaisingTo(FeatureLevel.ISOLATION)) {
       return StepResult.IDLE; // a new cluster is about to get the rules that keep local copies
     }
-    checkCatalog(state);
+    try {
+      checkCatalog(state);
+    } catch (TakeoverException e) {
+      isTakenOver = true;
+      shard.fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, String.valueOf(e.getMessage())));
+      throw e;
+    }
+    isTakenOver = false;
+    shard.fence(null);
     boolean settled = settle(state);
     StepResult moved = settled ? StepResult.MORE : write(state.archivedIndex());
     return remove() ? StepResult.MORE : moved;
+  }
+
+  /** Returns whether the catalog has recently confirmed that this cluster owns the shard. */
+  boolean isOwner() {
+    return context.nanoTime() - nextCatalogCheckNanos < 0;
+  }
+
+  boolean isTakenOver() {
+    return isTakenOver;
   }
 
   private StepResult open() throws InterruptedException {

@@ -98,7 +98,9 @@ public final class ShardTier {
       requestResynchronization();
     }
     Term leading = currentTerm();
-    return leading == null || !isTiered() ? StepResult.IDLE : leading.resynchronizer.step();
+    return leading == null || !mayRepair(leading)
+        ? StepResult.IDLE
+        : leading.resynchronizer.step(leading.archiver.isOwner());
   }
 
   /** Works on any node, because the leader watches the checkpoint. */
@@ -115,7 +117,7 @@ public final class ShardTier {
 
   private StepResult evict() throws InterruptedException {
     Term leading = currentTerm();
-    return leading == null || !isTiered() ? StepResult.IDLE : leading.evictor.step();
+    return leading == null || !mayRepair(leading) ? StepResult.IDLE : leading.evictor.step();
   }
 
   /** A drill only reads the databases, which still belong to the original cluster. */
@@ -123,8 +125,9 @@ public final class ShardTier {
     return shard.reader().retention().isDrill();
   }
 
-  private boolean isTiered() {
-    return shard.reader().archive().isTiered(shard.reader().level());
+  private boolean mayRepair(Term leading) {
+    return !leading.archiver.isTakenOver()
+        && shard.reader().archive().isTiered(shard.reader().level());
   }
 
   private @Nullable Term currentTerm() {

@@ -16,6 +16,7 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -597,6 +598,40 @@ final class ArchivingTest {
       byte[] unarchived = shard.reader().stored(orders, 2, 1).get(0).frame();
       assertThat(catalog.shard(0).orElseThrow().archivedAtMillis())
           .isEqualTo(MessageFrame.publishedAtMillis(unarchived) - 1);
+    } finally {
+      stopArchivers();
+    }
+  }
+
+  @Test
+  void aClusterThatWasTakenOverRejectsPublishesAndLeavesTheArchiveAlone() throws Exception {
+    keepLocalCopies();
+    try (ThreeReplicas cluster = start("first")) {
+      publish(cluster.node("n1"), orders, 1, 10);
+      awaitAllArchived(cluster);
+      stopArchivers();
+      long now = System.currentTimeMillis();
+      catalog.resynchronize(
+          0,
+          HashRange.ALL,
+          new ArchiveState(Incarnation.ofRecovery(now), true),
+          now,
+          now,
+          Collections.emptyIterator(),
+          subject -> false);
+      deleteRows("id >= 1");
+
+      startArchivers(cluster);
+
+      for (ThreeReplicas.Node node : cluster.running()) {
+        await()
+            .atMost(ThreeReplicas.PATIENCE)
+            .until(() -> reasonOfPublish(node) == Reason.ARCHIVE_NOT_OPEN);
+      }
+      await()
+          .during(Duration.ofSeconds(2))
+          .atMost(ThreeReplicas.PATIENCE)
+          .until(() -> archive.message(orders, 10).get() == null);
     } finally {
       stopArchivers();
     }

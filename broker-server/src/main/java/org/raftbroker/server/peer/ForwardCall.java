@@ -10,11 +10,11 @@ import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
-import org.raftbroker.message.Reason;
 import org.raftbroker.proto.peer.ForwardRequest;
 import org.raftbroker.proto.peer.ForwardResponse;
 import org.raftbroker.raft.ForwardedSubmissions;
 import org.raftbroker.raft.NotLeaderException;
+import org.raftbroker.raft.Peers;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
@@ -112,7 +112,7 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
       return response.setOutcomes(CommandCodec.outcomesToProto(outcomes)).build();
     }
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-    if (cause instanceof BrokerException refusal && refusal.reason() == Reason.DISK_FULL) {
+    if (cause instanceof BrokerException refusal && Peers.isPublishError(refusal)) {
       return response.setNoPublishes(refusal.toProto()).build();
     }
     if (cause instanceof NotLeaderException elsewhere) {

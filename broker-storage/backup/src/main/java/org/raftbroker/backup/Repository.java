@@ -209,10 +209,29 @@ public final class Repository implements AutoCloseable {
   /** Begins a backup, and returns the names of the parts that need not be put again. */
   public Set<String> begin(Instant time, Manifest manifest) throws IOException {
     requireHexadecimalTags(manifest);
+    requireNotSuperseded(manifest.getClusterId());
     put(UNFINISHED + TIME.format(time), manifest.toByteString());
     Set<String> stored = completeParts(manifest);
     stored.removeAll(store.list(DAMAGED));
     return stored;
+  }
+
+  /** The backups of a cluster that was replaced by a recovery would displace its successor's. */
+  private void requireNotSuperseded(String clusterId) throws IOException {
+    String newestId = null;
+    for (Instant time : times().descendingSet()) {
+      ByteString content = intact(BACKUPS + TIME.format(time));
+      String id = content == null ? null : Manifest.parseFrom(content).getClusterId();
+      newestId = newestId == null ? id : newestId;
+      if (clusterId.equals(newestId)) {
+        return;
+      }
+      if (clusterId.equals(id)) {
+        throw new BackupException(
+            "%s has newer backups of cluster %s, which was recovered from this cluster (%s); stop this cluster, or give it its own target"
+                .formatted(location, newestId, clusterId));
+      }
+    }
   }
 
   /** Returns the parts of a backup that exist with the right size. */

@@ -292,6 +292,22 @@ final class RepositoryTest {
   }
 
   @Test
+  void aClusterCannotAddBackupsAfterThoseOfItsSuccessor() throws IOException {
+    Manifest original = manifest().toBuilder().setClusterId("original").build();
+    Manifest restored = original.toBuilder().setClusterId("restored").build();
+    int second = 0;
+    for (Manifest manifest : List.of(original, restored, restored)) {
+      second++;
+      var unused = repository.begin(at(second), manifest);
+      repository.put(at(second), new Segment(0, at(second)), LogSegment.getDefaultInstance());
+      repository.finish(at(second), manifest);
+    }
+
+    assertThatThrownBy(() -> repository.begin(at(9), original))
+        .hasMessageContaining("newer backups of cluster restored");
+  }
+
+  @Test
   void aLargeFileHasSeveralParts() {
     StoredFile file = StoredFile.newBuilder().setTag("a").setBytes((8 << 20) + 1).build();
 

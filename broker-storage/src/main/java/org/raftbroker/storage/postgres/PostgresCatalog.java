@@ -28,6 +28,7 @@ import org.raftbroker.storage.Catalog.ArchivedSubject;
 import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.StorageCheck;
+import org.raftbroker.storage.TakeoverException;
 
 /**
  * The catalog in a PostgreSQL schema of its own. Works while the database is up, and again as soon
@@ -395,7 +396,7 @@ public final class PostgresCatalog implements Catalog {
     boolean isOther =
         newest.number() == incarnation.number() && newest.logId() != incarnation.logId();
     if (newest.number() > incarnation.number() || isOther) {
-      throw new ArchiveException(
+      throw new TakeoverException(
           String.format(
               "another cluster has taken over shard %s in the catalog at %s: incarnation %s has"
                   + " begun, %s; stop this cluster, what it has not archived is only in its own"
