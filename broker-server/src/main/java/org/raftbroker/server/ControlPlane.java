@@ -137,7 +137,7 @@ final class ControlPlane {
                 () ->
                     force.inspect(
                         membership.members().stream().map(MemberView::member).toList(),
-                        ratis.shards().layout().count()),
+                        ratis.shards()),
                 force::schedule,
                 diskCalls));
   }

@@ -8,6 +8,7 @@ import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -17,12 +18,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
+import org.raftbroker.group.Group;
 import org.raftbroker.proto.cluster.ClusterGrpc;
 import org.raftbroker.proto.cluster.ClusterGrpc.ClusterBlockingStub;
 import org.raftbroker.proto.cluster.ClusterMember;
 import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.InspectDiskRequest;
 import org.raftbroker.proto.cluster.RecoveryPlan;
+import org.raftbroker.raft.ReplicatedShard;
+import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.ratis.Survivor;
 import org.raftbroker.server.config.NodeConfig;
 import org.raftbroker.server.membership.Member;
@@ -30,6 +34,7 @@ import org.raftbroker.server.peer.PeerCredentials;
 import org.raftbroker.server.restore.ClusterRecovery;
 import org.raftbroker.server.restore.RecoveryPlans;
 import org.raftbroker.server.transport.PortTls;
+import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.tls.NodeCredentials;
 
@@ -46,7 +51,9 @@ record ForceNewCluster(NodeConfig config) {
         nodes still run, stop them first: they would continue as a second cluster.
       - A recovered shard has one copy until it is replicated again.
       - Workers receive the messages again whose settlements are lost. If shard 0 is recovered,
-        all groups are paused.
+        groups and retention are paused.
+      - Create a backup afterwards. Unless restore.from is set, a restore of an older backup does
+        not know of the IDs that this recovery skips, so restore.skipIds must then exceed them.
       """;
 
   private Survivor disk() {
@@ -60,8 +67,26 @@ record ForceNewCluster(NodeConfig config) {
         config.restore(), ControlPlane.firstMap(config), config.node().id(), disk(), catalog);
   }
 
-  /** Returns this node's report, with the members and the number of shards that it knows. */
-  DiskReport inspect(List<Member> members, int shards) throws IOException {
+  /** Returns the report of this node while it runs. */
+  DiskReport inspect(List<Member> members, ReplicatedShards shards) throws IOException {
+    DiskReport.Builder report = inspect(members, shards.layout().count()).toBuilder();
+    shards.all().stream()
+        .filter(ReplicatedShard::servesHere)
+        .map(ReplicatedShard::reader)
+        .max(Comparator.comparingLong(ShardReader::lastTimeMillis))
+        .ifPresent(
+            newest ->
+                report
+                    .getGroupsBuilder()
+                    .setTimeMillis(newest.lastTimeMillis())
+                    .addAllGroups(
+                        newest.groups("", Group.MAX_COUNT).stream()
+                            .map(group -> group.toProto().toByteString())
+                            .toList()));
+    return report.build();
+  }
+
+  private DiskReport inspect(List<Member> members, int shards) throws IOException {
     Member self = config.self();
     DiskReport.Builder report = disk().inspect();
     report
@@ -98,7 +123,9 @@ record ForceNewCluster(NodeConfig config) {
             .filter(report -> report.getClusterId().equals(own.getClusterId()))
             .toList();
     Optional<RecoveryPlan> begun = unfinishedPlan(own, reports);
-    RecoveryPlan plan = begun.isPresent() ? begun.get() : recovery.planForSurvivors(survivors);
+    RecoveryPlan plan =
+        RecoveryPlans.withNewerGroups(
+            begun.isPresent() ? begun.get() : recovery.planForSurvivors(survivors), reports);
     List<String> names = memberIds(plan);
     names.forEach(lost::remove);
     out.println("survivors: " + String.join(", ", names));

@@ -209,6 +209,10 @@ public final class Main implements Callable<Integer> {
         force.run(force.recovery(catalog), yes, System.out);
       } else {
         System.out.print(RecoveryPlans.describe(force.recovery(catalog).planForEmptyNodes()));
+        if (catalog != null && !config.restore().fromDatabases() && !config.restore().drill()) {
+          System.out.println(
+              "The restore replaces the catalog in PostgreSQL, which may be newer. To keep the newest state, set restore.fromDatabases.");
+        }
       }
       return 0;
     } catch (IOException | ArchiveException e) {

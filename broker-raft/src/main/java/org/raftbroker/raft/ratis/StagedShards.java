@@ -5,13 +5,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
 import org.raftbroker.raft.BackupSource.EncodedEntry;
+import org.raftbroker.raft.apply.Applier;
+import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.storage.rocksdb.RocksStores;
@@ -30,6 +34,8 @@ public final class StagedShards implements AutoCloseable {
   // Of all shards, including those of other nodes.
   private final Map<Integer, HashRange> ranges = new TreeMap<>();
   private final Set<Integer> atEnd = new HashSet<>();
+  // The replicas that are not split off yet, each with the shard whose log it follows until then.
+  private final Map<Integer, Integer> ancestors = new TreeMap<>();
 
   public StagedShards(DataDirectory data, RocksStores stores, Layout atCheckpoints) {
     this.data = data;
@@ -48,6 +54,47 @@ public final class StagedShards implements AutoCloseable {
     StagedReplica replica = StagedReplica.of(data, stores, shard, checkpoint);
     here.put(shard, replica);
     return replica.store.appliedIndex();
+  }
+
+  /**
+   * Begins a replica with its own shard's checkpoint, or with an ancestor's from before a split.
+   */
+  public void addFrom(int ancestor, int shard, Path checkpoint) throws IOException {
+    add(shard, checkpoint);
+    if (ancestor != shard) {
+      ancestors.put(shard, ancestor);
+    }
+  }
+
+  /** Applies a shard's next entry to the replicas that have yet to be split from that shard. */
+  public void applyToDescendants(int ancestor, EncodedEntry encoded, long untilMillis)
+      throws IOException {
+    for (int shard : List.copyOf(ancestors.keySet())) {
+      if (!Objects.equals(ancestors.get(shard), ancestor)) {
+        continue;
+      }
+      if (timeMillis(encoded) > untilMillis) {
+        ancestors.remove(shard);
+        atEnd.add(shard);
+        continue;
+      }
+      StagedReplica replica = Objects.requireNonNull(here.get(shard));
+      Entry entry = decode(encoded);
+      SplitShard split = entry.split(replica.view().split().range());
+      HashRange child = split == null ? null : split.range().child();
+      if (child != null && shard % child.modulus() == child.number()) {
+        replica.store.write(Applier.applyInChild(replica.view(), entry));
+        ancestors.put(shard, child.number());
+        ancestors.remove(shard, shard);
+      } else {
+        replica.apply(entry);
+      }
+    }
+  }
+
+  private static Entry decode(EncodedEntry encoded) throws IOException {
+    return CommandCodec.decodeEntry(
+        encoded.term(), encoded.index(), encoded.content().asReadOnlyByteBuffer());
   }
 
   /** Begins a replica with an empty store. */
@@ -73,9 +120,7 @@ public final class StagedShards implements AutoCloseable {
       atEnd.add(shard);
       return;
     }
-    Entry entry =
-        CommandCodec.decodeEntry(
-            encoded.term(), encoded.index(), encoded.content().asReadOnlyByteBuffer());
+    Entry entry = decode(encoded);
     StagedReplica replica = here.get(shard);
     if (entry.split(range) != null) {
       ranges.put(shard, range.kept());

@@ -49,10 +49,12 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
           "the backup's cluster began with %s shards; set cluster.shards to that, and empty node.dataDir"
               .formatted(backup.firstShards()));
     }
+    repository.requireComplete(backup, point.until());
     return Collections.nCopies(
         backup.manifest().getShardsCount(),
         ShardRecovery.newBuilder()
             .setSource(Source.BACKUP)
+            .setBackupClusterId(backup.manifest().getClusterId())
             .setSnapshotMillis(point.backup().toEpochMilli())
             .setPointMillis(point.until().toEpochMilli())
             .build());
@@ -73,19 +75,22 @@ record BackupRestore(Repository repository, Consumer<String> progress) {
       if (plan.getShards(shard).getSource() == Source.BACKUP
           && plan.getShards(shard).getMembersList().contains(selfId)) {
         Path files = shards.downloadDirectory(shard + "." + point.getSnapshotMillis());
-        download(shard, backup.manifest().getShards(shard).getFilesList(), files);
-        shards.add(shard, files);
+        int stored = shard;
+        while (stored >= backup.manifest().getShardsCount()) {
+          stored = shards.layout().parentOf(stored).number();
+        }
+        download(shard, backup.manifest().getShards(stored).getFilesList(), files);
+        shards.addFrom(stored, shard, files);
       }
     }
     for (Backup.Segment segment : segments) {
       progress.accept("restoring the log, now at " + segment.until());
       for (StoredEntry entry : repository.get(backup.time(), segment).getEntriesList()) {
+        var encoded = new EncodedEntry(entry.getTerm(), entry.getIndex(), entry.getContent());
+        shards.applyToDescendants(entry.getShard(), encoded, point.getPointMillis());
         if (RecoveryPlans.sourceOf(plan, shards.layout(), entry.getShard()).getSource()
             == Source.BACKUP) {
-          shards.apply(
-              entry.getShard(),
-              new EncodedEntry(entry.getTerm(), entry.getIndex(), entry.getContent()),
-              point.getPointMillis());
+          shards.apply(entry.getShard(), encoded, point.getPointMillis());
         }
       }
     }

@@ -14,6 +14,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.backup.BackupException;
 import org.raftbroker.backup.Repository;
+import org.raftbroker.group.Group;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.Layout;
@@ -21,7 +22,9 @@ import org.raftbroker.proto.cluster.DiskReport;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
+import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.raft.apply.IdSkip;
+import org.raftbroker.raft.command.Command;
 import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.raft.placement.Placement;
@@ -156,15 +159,14 @@ public final class ClusterRecovery {
    * start.
    */
   public void applyIfRequested(DataDirectory data, RocksStores stores) throws IOException {
-    String text = disk.requestedPlan();
-    RecoveryPlan plan = RecoveryPlans.decode(text).orElse(null);
+    RecoveryPlan plan = RecoveryPlans.decode(disk.requestedPlan()).orElse(null);
     try {
       if (plan != null && plan.getPreviousClusterId().equals(data.clusterId())) {
         Layout layout = stage(plan, data, stores);
         disk.commit(
             data,
             plan,
-            text,
+            RecoveryPlans.encode(plan.toBuilder().clearNewerGroups().build()),
             selfId,
             IntStream.range(0, layout.count())
                 .boxed()
@@ -246,9 +248,12 @@ public final class ClusterRecovery {
         shard == 0
             ? ClusterMapCodec.encode(recoveredMap(plan, layout, replica.view().clusterMap()))
             : null;
+    if (shard == 0) {
+      adoptNewerGroups(plan, replica);
+    }
     replica.write(rules -> rules.recover(recovery, range, map));
-    if (source.getSource() != Source.REPLICA && !plan.getDrill()) {
-      recordRecovery(plan, replica.view().retention().skippedIds());
+    if (!plan.getDrill()) {
+      recordRecovery(plan, source, replica.view().retention().skippedIds());
     }
     replica.writeSnapshot();
     log.atWarn()
@@ -264,6 +269,17 @@ public final class ClusterRecovery {
                 : "shard recovered");
   }
 
+  private static void adoptNewerGroups(RecoveryPlan plan, StagedReplica replica)
+      throws IOException {
+    for (ByteString encoded : plan.getNewerGroups().getGroupsList()) {
+      Group group = Group.of(LogGroup.parseFrom(encoded));
+      long revision = Group.revisionOf(replica.view().group(group.name()));
+      if (revision != group.revision()) {
+        replica.apply(new Command.ReplaceGroup(group.name(), revision, group));
+      }
+    }
+  }
+
   private ClusterMap recoveredMap(RecoveryPlan plan, Layout layout, VersionedMap stored) {
     ClusterMap earlier =
         stored.version() == 0
@@ -277,6 +293,21 @@ public final class ClusterRecovery {
     int replicas = plan.getClusterId().isEmpty() ? firstMap.replicas() : earlier.replicas();
     ClusterMap map = RecoveryPlans.clusterMap(plan, layout, replicas).inheriting(earlier);
     return map.withPlacements(Placement.of(map));
+  }
+
+  /** A surviving replica must be recoverable while the catalog or the backup target is down. */
+  private void recordRecovery(RecoveryPlan plan, ShardRecovery source, long skippedIds)
+      throws IOException {
+    try {
+      recordRecovery(plan, skippedIds);
+    } catch (IOException | ArchiveException e) {
+      if (source.getSource() != Source.REPLICA) {
+        throw e;
+      }
+      log.atWarn()
+          .addKeyValue("why", e.getMessage())
+          .log("the skipped IDs are not recorded for later restores; create a backup soon");
+    }
   }
 
   private void recordRecovery(RecoveryPlan plan, long skippedIds) throws IOException {

@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.ReplicatedShards;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.storage.postgres.RecoveryTables;
@@ -96,6 +97,8 @@ public final class MetadataSnapshots {
     HashRange range =
         new HashRange(shard.number(), Math.max(shards.layout().first(), stored.modulus()));
     long takenAtMillis = clockMillis.getAsLong();
+    long logMillis = reader.lastTimeMillis();
+    ArchiveState archive = reader.archive();
     Set<String> existing = tables.pageHashes(range);
     List<String> hashes = new ArrayList<>();
     MetadataPages.read(
@@ -109,9 +112,10 @@ public final class MetadataSnapshots {
           hashes.add(hash);
         });
     if (shard.leads() && reader.split().range().equals(stored)) { // a split hides half of the rows
-      tables.save(
-          new RecoveryTables.Snapshot(range, takenAtMillis, hashes),
-          reader.archive().incarnation());
+      tables.save(new RecoveryTables.Snapshot(range, takenAtMillis, hashes), archive.incarnation());
+      if (archive.backlogMessages() == 0) {
+        tables.advanceRecoveryPoint(shard.number(), archive, logMillis);
+      }
     }
   }
 }

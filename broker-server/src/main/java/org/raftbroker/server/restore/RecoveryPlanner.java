@@ -6,6 +6,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -31,18 +32,12 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
 
   /**
    * Twice the IDs that may be unarchived. It also covers several recoveries from replicas, which a
-   * backup target does not learn of. Int32 IDs last for 21 such recoveries.
+   * backup target may not learn of. Int32 IDs last for 21 such recoveries.
    */
   private static final long STORED_SKIP = 2 * ArchiveState.MAX_BACKLOG_IDS;
 
-  /** The databases lack idempotency keys and recent settlements, so they must be clearly newer. */
-  private static final long DATABASE_LAG_MILLIS = 60_000;
-
   private static final Comparator<ShardRecovery> BY_RECENCY =
-      Comparator.comparingLong(
-          copy ->
-              copy.getPointMillis()
-                  - (copy.getSource() == Source.DATABASES ? DATABASE_LAG_MILLIS : 0));
+      Comparator.comparingLong(ShardRecovery::getPointMillis);
 
   /** Plans a cluster of empty nodes, which has the shards of its most recent source. */
   RecoveryPlan forEmptyNodes(ClusterMap firstMap) {
@@ -73,6 +68,14 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
    * @throws IOException if a shard has no source, or if no shard needs a recovery
    */
   RecoveryPlan forSurvivors(List<DiskReport> survivors, String newClusterId) throws IOException {
+    if (config.drill()) {
+      throw new IOException(
+          "restore.drill would turn this cluster into a drill; remove the setting");
+    }
+    if (config.skipIds().equals(OptionalLong.of(0))) {
+      throw new IOException(
+          "restore.skipIds is 0, but the lost nodes may have assigned IDs; remove the setting");
+    }
     RecoveryPlan.Builder plan =
         newPlan().setClusterId(newClusterId).setPreviousClusterId(survivors.get(0).getClusterId());
     survivors.forEach(survivor -> plan.addMembers(survivor.getMember()));
@@ -124,6 +127,10 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     Stream<ShardRecovery> remote =
         storedCopies(shard, shards)
             .filter(copy -> local.isEmpty() || local.get().getPointMillis() > 0) // of unknown age
+            .filter(
+                copy ->
+                    isOfThisCluster(copy, survivors.get(0))
+                        || (local.isEmpty() && isOfPredecessor(copy, survivors)))
             .map(copy -> copy.toBuilder().addMembers(survivors.get(0).getMember().getId()).build());
     return withSkip(
         Stream.concat(local.stream(), remote)
@@ -131,8 +138,26 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
             .orElseThrow(
                 () ->
                     new IOException(
-                        "no responding node has a complete replica of shard %s; start the nodes that have one, or set restore.from or restore.fromDatabases to a source that has this shard"
+                        "no responding node has a complete replica of shard %s; start the nodes that have one, or set restore.from or restore.fromDatabases to a source of this cluster that has this shard"
                             .formatted(shard))));
+  }
+
+  private static boolean isOfThisCluster(ShardRecovery copy, DiskReport survivor) {
+    return copy.getSource() != Source.BACKUP
+        || copy.getBackupClusterId().equals(survivor.getClusterId());
+  }
+
+  /** Returns whether a backup is from before the recovery that created the survivors' cluster. */
+  private static boolean isOfPredecessor(ShardRecovery backup, List<DiskReport> survivors) {
+    return survivors.stream()
+        .map(DiskReport::getApplied)
+        .filter(applied -> backup.getPointMillis() < applied.getTimeMillis())
+        .flatMap(
+            applied ->
+                Stream.concat(
+                    Stream.of(applied.getPreviousClusterId()),
+                    applied.getShardsList().stream().map(ShardRecovery::getBackupClusterId)))
+        .anyMatch(backup.getBackupClusterId()::equals);
   }
 
   private static boolean hasQuorum(Replica newest, Set<String> holders) {
@@ -145,11 +170,15 @@ record RecoveryPlanner(RestoreConfig config, long timeMillis, List<List<ShardRec
     return 2 * voters.stream().filter(holders::contains).count() > voters.size();
   }
 
-  /** Leaves out sources with further splits, whose copies may lack some of the shard's subjects. */
+  /**
+   * Leaves out sources with further splits, whose copies may lack some of the shard's subjects. A
+   * backup from before a split contains the new shard in its parent.
+   */
   private Stream<ShardRecovery> storedCopies(int shard, int shards) {
     return stored.stream()
-        .filter(source -> shard < source.size() && source.size() <= shards)
-        .map(source -> source.get(shard));
+        .filter(source -> source.size() <= shards)
+        .filter(source -> shard < source.size() || source.get(0).getSource() == Source.BACKUP)
+        .map(source -> source.get(Math.min(shard, source.size() - 1)));
   }
 
   private ShardRecovery.Builder withSkip(ShardRecovery copy) {

@@ -2,12 +2,15 @@ package org.raftbroker.server.restore;
 
 import com.google.protobuf.TextFormat;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.raftbroker.message.Layout;
+import org.raftbroker.proto.cluster.DiskReport;
+import org.raftbroker.proto.cluster.GroupCopies;
 import org.raftbroker.proto.cluster.RecoveryPlan;
 import org.raftbroker.proto.cluster.ShardRecovery;
 import org.raftbroker.proto.cluster.ShardRecovery.Source;
@@ -59,6 +62,22 @@ public final class RecoveryPlans {
         .withBackupMillis(backupMillis);
   }
 
+  /** Adds the survivors' newest group definitions, if shard 0 is rolled back to before them. */
+  public static RecoveryPlan withNewerGroups(RecoveryPlan plan, List<DiskReport> reports) {
+    ShardRecovery first = plan.getShards(0);
+    long pointMillis =
+        first.getSource() == Source.DATABASES ? first.getSnapshotMillis() : first.getPointMillis();
+    List<String> clusterIds = List.of(plan.getPreviousClusterId(), plan.getClusterId());
+    return reports.stream()
+        .filter(report -> clusterIds.contains(report.getClusterId()))
+        .map(DiskReport::getGroups)
+        .filter(
+            copies -> first.getSource() != Source.QUORUM && copies.getTimeMillis() > pointMillis)
+        .max(Comparator.comparingLong(GroupCopies::getTimeMillis))
+        .map(copies -> plan.toBuilder().setNewerGroups(copies).build())
+        .orElse(plan);
+  }
+
   /** Returns the plan for a shard, or for the shard that it was split from. */
   static ShardRecovery sourceOf(RecoveryPlan plan, Layout layout, int shard) {
     return shard < plan.getShardsCount()
@@ -70,7 +89,13 @@ public final class RecoveryPlans {
   public static String describe(RecoveryPlan plan) {
     return IntStream.range(0, plan.getShardsCount())
         .mapToObj(shard -> "shard " + shard + "\n" + describe(plan, shard).indent(2))
-        .collect(Collectors.joining());
+        .collect(
+            Collectors.joining(
+                "",
+                plan.getDrill()
+                    ? "recovery drill: the copy only reads the databases, and cannot be backed up\n"
+                    : "",
+                ""));
   }
 
   private static String describe(RecoveryPlan plan, int number) {
@@ -85,7 +110,9 @@ public final class RecoveryPlans {
             losses(
                 shard,
                 number == 0
-                    ? "settlements, dead letters, groups, retention policies, keys and permissions"
+                    ? "settlements, dead letters, "
+                        + (plan.hasNewerGroups() ? "" : "groups, ")
+                        + "retention policies, keys and permissions"
                     : "settlements and dead letters"),
             idRule(plan, shard));
   }

@@ -94,6 +94,52 @@ final class RecoveryPlannerTest {
         .hasMessageContaining("every shard has a quorum");
   }
 
+  @Test
+  void aSlightlyNewerDatabaseCopyBeatsABackup() throws IOException {
+    ShardRecovery databases =
+        offers(Source.DATABASES, 6).get(0).toBuilder().setPointMillis(6 * HOUR + 1).build();
+
+    RecoveryPlan plan =
+        planner(List.of(offers(Source.BACKUP, 6), List.of(databases)))
+            .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new");
+
+    assertThat(plan.getShards(0).getSource()).isEqualTo(Source.DATABASES);
+  }
+
+  @Test
+  void anotherClustersBackupIsNoSourceForSurvivors() throws IOException {
+    RecoveryPlanner planner =
+        planner(
+            List.of(
+                List.of(
+                    offers(Source.BACKUP, 9).get(0).toBuilder()
+                        .setBackupClusterId("foreign")
+                        .build())));
+
+    assertThat(
+            planner
+                .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new")
+                .getShards(0)
+                .getSource())
+        .isEqualTo(Source.REPLICA);
+    assertThatThrownBy(() -> planner.forSurvivors(List.of(disk("a", 2, replica(0, "abc"))), "new"))
+        .hasMessageContaining("a source of this cluster");
+  }
+
+  @Test
+  void settingsLeftFromADrillOrAMigrationAreRejectedForSurvivors() {
+    for (RestoreConfig config :
+        List.of(
+            new RestoreConfig("dir", null, false, OptionalLong.empty(), true),
+            new RestoreConfig("", null, false, OptionalLong.of(0), false))) {
+      assertThatThrownBy(
+              () ->
+                  new RecoveryPlanner(config, HOUR, List.of())
+                      .forSurvivors(List.of(disk("a", 1, replica(0, "abc"))), "new"))
+          .hasMessageEndingWith("remove the setting");
+    }
+  }
+
   private static RecoveryPlanner planner(List<List<ShardRecovery>> stored) {
     return new RecoveryPlanner(CONFIG, 10 * HOUR, stored);
   }
@@ -102,7 +148,11 @@ final class RecoveryPlannerTest {
     return IntStream.of(hours)
         .mapToObj(
             hour ->
-                ShardRecovery.newBuilder().setSource(source).setPointMillis(hour * HOUR).build())
+                ShardRecovery.newBuilder()
+                    .setSource(source)
+                    .setBackupClusterId("old")
+                    .setPointMillis(hour * HOUR)
+                    .build())
         .toList();
   }
 

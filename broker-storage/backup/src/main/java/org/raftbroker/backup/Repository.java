@@ -234,6 +234,21 @@ public final class Repository implements AutoCloseable {
     }
   }
 
+  /**
+   * Fails if an object that a restore to a point in time needs is missing or truncated. Reads no
+   * content.
+   */
+  public void requireComplete(Backup backup, Instant until) throws IOException {
+    var unused = backup.logUntil(until);
+    Set<String> missing = new TreeSet<>(partNames(backup.manifest()));
+    missing.removeAll(completeParts(backup.manifest()));
+    if (!missing.isEmpty()) {
+      throw new BackupException.Damaged(
+          "%s/%s%s is missing or truncated, so backup %s cannot be restored; \"brokerctl backup verify\" shows the intact backups"
+              .formatted(location, FILES, missing.iterator().next(), backup.time()));
+    }
+  }
+
   /** Returns the parts of a backup that exist with the right size. */
   private Set<String> completeParts(Manifest manifest) throws IOException {
     Map<String, Long> sizes = store.sizes(FILES);

@@ -308,6 +308,17 @@ final class RepositoryTest {
   }
 
   @Test
+  void aBackupWithAMissingFileIsIncomplete() throws IOException {
+    finished(10, 10, "a", "b");
+    repository.requireComplete(repository.backup(at(10)), at(10));
+
+    Files.delete(directory.resolve("files/b.0"));
+
+    assertThatThrownBy(() -> repository.requireComplete(repository.backup(at(10)), at(10)))
+        .hasMessageContaining("files/b.0 is missing");
+  }
+
+  @Test
   void aLargeFileHasSeveralParts() {
     StoredFile file = StoredFile.newBuilder().setTag("a").setBytes((8 << 20) + 1).build();
 

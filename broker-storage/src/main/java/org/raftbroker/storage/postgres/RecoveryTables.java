@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Set;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.storage.ArchiveException;
+import org.raftbroker.storage.ArchiveState;
 import org.raftbroker.storage.Incarnation;
 
 /**
@@ -59,6 +60,22 @@ public final class RecoveryTables {
     String sql =
         "UPDATE shards SET heartbeat_at = now() WHERE shard = ? AND incarnation = ? AND log_id = ?";
     return Sql.update(connection, sql, shard, incarnation.number(), incarnation.logId()) == 1;
+  }
+
+  /** Advances the recovery point of a shard without a backlog, unless the catalog is behind. */
+  public void advanceRecoveryPoint(int shard, ArchiveState state, long logMillis) {
+    String sql =
+        "UPDATE shards SET archived_at = GREATEST(archived_at, to_timestamp(? / 1000.0)) WHERE shard = ? AND incarnation = ? AND archived_index = ?";
+    var unused =
+        database.call(
+            connection ->
+                Sql.update(
+                    connection,
+                    sql,
+                    logMillis,
+                    shard,
+                    state.incarnation().number(),
+                    state.archivedIndex()));
   }
 
   /** Returns whether any shard has sent a heartbeat within a period, by the database's clock. */

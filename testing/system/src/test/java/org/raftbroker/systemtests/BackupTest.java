@@ -167,6 +167,21 @@ class BackupTest {
     assertRestores("{from: '%s', until: '%s'}".formatted(followed, beforeSplits), List.of(1));
     assertRestores("{from: '%s'}".formatted(followed), List.of(1, 2, 4));
     assertRestores("{from: '%s'}".formatted(later), List.of(1, 2, 4));
+
+    // A forced recovery had no source for shards that were split off after the checkpoints.
+    old.configure(1, "restore: {from: '%s'}\n".formatted(followed));
+    assertThat(forceNewCluster(old)).contains("shard 3\n  source: backup");
+    old.restart(1);
+    assertMessages(old, List.of(1, 2, 4));
+  }
+
+  private static String forceNewCluster(LocalCluster cluster) {
+    return Command.run(
+        List.of(
+            ServerProgram.launcher().toString(),
+            "--config=" + cluster.node(1).configFile(),
+            "--force-new-cluster",
+            "--yes"));
   }
 
   /**
@@ -177,6 +192,11 @@ class BackupTest {
         clusters.start(
             new ClusterSpec(1, 1, "restore: " + section + "\n"),
             Files.createTempDirectory(directory, "new"));
+    assertMessages(restored, counts);
+    restored.killAll();
+  }
+
+  private static void assertMessages(LocalCluster restored, List<Integer> counts) {
     assertThat(restored.describeCluster(1).getShardsCount())
         .isEqualTo(counts.get(counts.size() - 1));
     for (String subject : SUBJECTS) {
@@ -184,7 +204,6 @@ class BackupTest {
         assertThat(fetch(restored, subject, i + 1)).isEqualTo("of " + counts.get(i));
       }
     }
-    restored.killAll();
   }
 
   @Test
@@ -238,13 +257,7 @@ class BackupTest {
     long lostId = Long.parseLong(ctl(cluster, "publish load.a lost").strip());
     cluster.killAll();
 
-    String said =
-        Command.run(
-            List.of(
-                ServerProgram.launcher().toString(),
-                "--config=" + cluster.node(1).configFile(),
-                "--force-new-cluster",
-                "--yes"));
+    String said = forceNewCluster(cluster);
     cluster.restart(1);
 
     assertThat(said)

@@ -1,6 +1,5 @@
 package org.raftbroker.systemtests.runner;
 
-import org.raftbroker.proto.admin.ListRetentionRequest;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -29,6 +28,7 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
+import org.raftbroker.proto.admin.ListRetentionRequest;
 import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.systemtests.Command;
 import org.raftbroker.systemtests.cluster.LocalCluster;
@@ -45,6 +45,7 @@ import org.raftbroker.systemtests.original.PublishRequest;
  */
 final class DisasterRecovery {
   private static final String GROUP = "recovered";
+  private static final String LATE_GROUP = "late";
   private static final List<String> JOBS = subjects("recovered.jobs.");
   private static final List<String> EVENTS = subjects("recovered.events.");
 
@@ -85,8 +86,8 @@ final class DisasterRecovery {
       case MISTAKEN_PURGE -> purge();
     }
     verifyGroup();
- resumeRetention(disaster);
- mustSurvive.addAll(publishEvents("after the recovery"));
+    resumeRetention(disaster);
+    mustSurvive.addAll(publishEvents("after the recovery"));
     awaitEvicted();
     verifyMessages();
     testbed.brokerctl().run("backup", "create", backups);
@@ -147,6 +148,11 @@ final class DisasterRecovery {
     publishEvents("not on the survivor").stream()
         .filter(key -> isUnaffected.get(layout.shardOf(new Subject(key.getSubject()))))
         .forEach(mustSurvive::add);
+    testbed
+        .client()
+        .groups()
+        .create(LATE_GROUP, GroupSettings.newBuilder().addSubjects("recovered.unused").build())
+        .join();
     if (hasDatabases) {
       testbed.brokers().awaitArchived();
     }
@@ -174,6 +180,9 @@ final class DisasterRecovery {
     }
     survivors.forEach(n -> cluster.node(n).awaitReady(Wait.BOUND));
     awaitRecovered();
+    if (isUnaffected.contains(true)) {
+      testbed.brokerctl().run("groups", "describe", LATE_GROUP); // the other shard has kept it
+    }
   }
 
   /** Recovers twice from the same source. */
@@ -257,12 +266,26 @@ final class DisasterRecovery {
   }
 
   private void resumeRetention(Disaster disaster) throws IOException, InterruptedException {
- List<FetchRequest> settled = JOBS.stream().map(subject -> FetchRequest.newBuilder().setSubject(subject).setId(3).build()).toList();
- report.require(disaster == Disaster.QUORUM_LOST || testbed.nodeClients().get(clientNode - 1).admin(Wait.BOUND).listRetention(ListRetentionRequest.getDefaultInstance()).getPaused(), "retention is not paused after the restore");
- testbed.brokerctl().run("retention", "resume");
- Wait.until("retention has removed the settled jobs", () -> settled.stream().allMatch(key -> fetch(key).isEmpty())); }
+    List<FetchRequest> settled =
+        JOBS.stream()
+            .map(subject -> FetchRequest.newBuilder().setSubject(subject).setId(3).build())
+            .toList();
+    report.require(
+        disaster == Disaster.QUORUM_LOST
+            || testbed
+                .nodeClients()
+                .get(clientNode - 1)
+                .admin(Wait.BOUND)
+                .listRetention(ListRetentionRequest.getDefaultInstance())
+                .getPaused(),
+        "retention is not paused after the restore");
+    testbed.brokerctl().run("retention", "resume");
+    Wait.until(
+        "retention has removed the settled jobs",
+        () -> settled.stream().allMatch(key -> fetch(key).isEmpty()));
+  }
 
- /** Receives the next job of every subject, and then settles them. */
+  /** Receives the next job of every subject, and then settles them. */
   private void work(String expectedBody, Function<ReceivedMessage, CompletableFuture<Void>> settle)
       throws InterruptedException {
     List<ReceivedMessage> jobs = new ArrayList<>();
