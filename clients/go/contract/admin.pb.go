@@ -1737,8 +1737,7 @@ type SubjectSettings struct {
 	MaxBodyBytes *int32 `protobuf:"varint,2,opt,name=max_body_bytes,json=maxBodyBytes,proto3,oneof" json:"max_body_bytes,omitempty"`
 	// Keeps only this number of messages, the newest ones. Expired messages among them count, too.
 	MaxMessages *int64 `protobuf:"varint,3,opt,name=max_messages,json=maxMessages,proto3,oneof" json:"max_messages,omitempty"`
-	// The maximum age of messages. New messages expire at this age at the latest. Existing messages that are older are removed within
-	// some seconds.
+	// The maximum age of messages. Older messages are removed in the background, so raising the limit saves those that still exist.
 	MaxAgeSeconds *int32 `protobuf:"varint,4,opt,name=max_age_seconds,json=maxAgeSeconds,proto3,oneof" json:"max_age_seconds,omitempty"`
 	// Keeps only the newest messages, with about this number of bytes in total, including headers. May keep up to 128 KiB and one log
 	// entry more. At least 1 MiB.
@@ -3644,8 +3643,10 @@ func (*ListRetentionRequest) Descriptor() ([]byte, []int) {
 }
 
 type ListRetentionResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Policies      []*RetentionPolicy     `protobuf:"bytes,1,rep,name=policies,proto3" json:"policies,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Policies []*RetentionPolicy     `protobuf:"bytes,1,rep,name=policies,proto3" json:"policies,omitempty"`
+	// True from a disaster recovery until ResumeRetention. Meanwhile, neither policies nor subject settings remove messages.
+	Paused        bool `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3685,6 +3686,13 @@ func (x *ListRetentionResponse) GetPolicies() []*RetentionPolicy {
 		return x.Policies
 	}
 	return nil
+}
+
+func (x *ListRetentionResponse) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
 }
 
 type DeleteRetentionRequest struct {
@@ -3768,6 +3776,78 @@ func (*DeleteRetentionResponse) Descriptor() ([]byte, []int) {
 	return file_raftbroker_admin_proto_rawDescGZIP(), []int{48}
 }
 
+type ResumeRetentionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeRetentionRequest) Reset() {
+	*x = ResumeRetentionRequest{}
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeRetentionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeRetentionRequest) ProtoMessage() {}
+
+func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeRetentionRequest.ProtoReflect.Descriptor instead.
+func (*ResumeRetentionRequest) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
+}
+
+type ResumeRetentionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeRetentionResponse) Reset() {
+	*x = ResumeRetentionResponse{}
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeRetentionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeRetentionResponse) ProtoMessage() {}
+
+func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeRetentionResponse.ProtoReflect.Descriptor instead.
+func (*ResumeRetentionResponse) Descriptor() ([]byte, []int) {
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
+}
+
 type CreateGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 64 letters, digits, '.', '_' and '-'.
@@ -3781,7 +3861,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3873,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[49]
+	mi := &file_raftbroker_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3886,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{49}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CreateGroupRequest) GetName() string {
@@ -3842,7 +3922,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3854,7 +3934,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[50]
+	mi := &file_raftbroker_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3867,7 +3947,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{50}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListGroupsRequest) GetPageSize() int32 {
@@ -3895,7 +3975,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3907,7 +3987,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[51]
+	mi := &file_raftbroker_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3920,7 +4000,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{51}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*GroupDescription {
@@ -3946,7 +4026,7 @@ type DescribeGroupRequest struct {
 
 func (x *DescribeGroupRequest) Reset() {
 	*x = DescribeGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4038,7 @@ func (x *DescribeGroupRequest) String() string {
 func (*DescribeGroupRequest) ProtoMessage() {}
 
 func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[52]
+	mi := &file_raftbroker_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4051,7 @@ func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{52}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DescribeGroupRequest) GetName() string {
@@ -3992,7 +4072,7 @@ type UpdateGroupRequest struct {
 
 func (x *UpdateGroupRequest) Reset() {
 	*x = UpdateGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4004,7 +4084,7 @@ func (x *UpdateGroupRequest) String() string {
 func (*UpdateGroupRequest) ProtoMessage() {}
 
 func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[53]
+	mi := &file_raftbroker_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4017,7 +4097,7 @@ func (x *UpdateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroupRequest.ProtoReflect.Descriptor instead.
 func (*UpdateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{53}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *UpdateGroupRequest) GetName() string {
@@ -4048,7 +4128,7 @@ type SeekGroupRequest struct {
 
 func (x *SeekGroupRequest) Reset() {
 	*x = SeekGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4060,7 +4140,7 @@ func (x *SeekGroupRequest) String() string {
 func (*SeekGroupRequest) ProtoMessage() {}
 
 func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[54]
+	mi := &file_raftbroker_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4073,7 +4153,7 @@ func (x *SeekGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekGroupRequest.ProtoReflect.Descriptor instead.
 func (*SeekGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{54}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SeekGroupRequest) GetName() string {
@@ -4137,7 +4217,7 @@ type SubjectId struct {
 
 func (x *SubjectId) Reset() {
 	*x = SubjectId{}
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4149,7 +4229,7 @@ func (x *SubjectId) String() string {
 func (*SubjectId) ProtoMessage() {}
 
 func (x *SubjectId) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[55]
+	mi := &file_raftbroker_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4162,7 +4242,7 @@ func (x *SubjectId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectId.ProtoReflect.Descriptor instead.
 func (*SubjectId) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{55}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SubjectId) GetSubject() string {
@@ -4188,7 +4268,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4200,7 +4280,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[56]
+	mi := &file_raftbroker_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4213,7 +4293,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{56}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DeleteGroupRequest) GetName() string {
@@ -4231,7 +4311,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4243,7 +4323,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[57]
+	mi := &file_raftbroker_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4256,7 +4336,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{57}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
 }
 
 // A message that a group has given up. It has its own copy of the message, which outlives expiration, purges and limits.
@@ -4281,7 +4361,7 @@ type DeadLetter struct {
 
 func (x *DeadLetter) Reset() {
 	*x = DeadLetter{}
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4293,7 +4373,7 @@ func (x *DeadLetter) String() string {
 func (*DeadLetter) ProtoMessage() {}
 
 func (x *DeadLetter) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[58]
+	mi := &file_raftbroker_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4306,7 +4386,7 @@ func (x *DeadLetter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetter.ProtoReflect.Descriptor instead.
 func (*DeadLetter) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{58}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *DeadLetter) GetSubject() string {
@@ -4389,7 +4469,7 @@ type ListDeadLettersRequest struct {
 
 func (x *ListDeadLettersRequest) Reset() {
 	*x = ListDeadLettersRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4401,7 +4481,7 @@ func (x *ListDeadLettersRequest) String() string {
 func (*ListDeadLettersRequest) ProtoMessage() {}
 
 func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[59]
+	mi := &file_raftbroker_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4414,7 +4494,7 @@ func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{59}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListDeadLettersRequest) GetGroup() string {
@@ -4464,7 +4544,7 @@ type ListDeadLettersResponse struct {
 
 func (x *ListDeadLettersResponse) Reset() {
 	*x = ListDeadLettersResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4476,7 +4556,7 @@ func (x *ListDeadLettersResponse) String() string {
 func (*ListDeadLettersResponse) ProtoMessage() {}
 
 func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[60]
+	mi := &file_raftbroker_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4489,7 +4569,7 @@ func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{60}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListDeadLettersResponse) GetDeadLetters() []*DeadLetter {
@@ -4517,7 +4597,7 @@ type DeadLetterRequest struct {
 
 func (x *DeadLetterRequest) Reset() {
 	*x = DeadLetterRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4529,7 +4609,7 @@ func (x *DeadLetterRequest) String() string {
 func (*DeadLetterRequest) ProtoMessage() {}
 
 func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[61]
+	mi := &file_raftbroker_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4542,7 +4622,7 @@ func (x *DeadLetterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetterRequest.ProtoReflect.Descriptor instead.
 func (*DeadLetterRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{61}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DeadLetterRequest) GetGroup() string {
@@ -4576,7 +4656,7 @@ type ResendDeadLetterResponse struct {
 
 func (x *ResendDeadLetterResponse) Reset() {
 	*x = ResendDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4668,7 @@ func (x *ResendDeadLetterResponse) String() string {
 func (*ResendDeadLetterResponse) ProtoMessage() {}
 
 func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[62]
+	mi := &file_raftbroker_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4681,7 @@ func (x *ResendDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*ResendDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{62}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ResendDeadLetterResponse) GetId() int64 {
@@ -4619,7 +4699,7 @@ type DropDeadLetterResponse struct {
 
 func (x *DropDeadLetterResponse) Reset() {
 	*x = DropDeadLetterResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4631,7 +4711,7 @@ func (x *DropDeadLetterResponse) String() string {
 func (*DropDeadLetterResponse) ProtoMessage() {}
 
 func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[63]
+	mi := &file_raftbroker_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4644,7 +4724,7 @@ func (x *DropDeadLetterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropDeadLetterResponse.ProtoReflect.Descriptor instead.
 func (*DropDeadLetterResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{63}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
 }
 
 // Who may do what, and how much. At most 512 KiB.
@@ -4659,7 +4739,7 @@ type AccessPolicy struct {
 
 func (x *AccessPolicy) Reset() {
 	*x = AccessPolicy{}
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4671,7 +4751,7 @@ func (x *AccessPolicy) String() string {
 func (*AccessPolicy) ProtoMessage() {}
 
 func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[64]
+	mi := &file_raftbroker_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4684,7 +4764,7 @@ func (x *AccessPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessPolicy.ProtoReflect.Descriptor instead.
 func (*AccessPolicy) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{64}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AccessPolicy) GetKeys() []*ApiKey {
@@ -4723,7 +4803,7 @@ type ApiKey struct {
 
 func (x *ApiKey) Reset() {
 	*x = ApiKey{}
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4735,7 +4815,7 @@ func (x *ApiKey) String() string {
 func (*ApiKey) ProtoMessage() {}
 
 func (x *ApiKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[65]
+	mi := &file_raftbroker_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4748,7 +4828,7 @@ func (x *ApiKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApiKey.ProtoReflect.Descriptor instead.
 func (*ApiKey) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{65}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ApiKey) GetName() string {
@@ -4785,7 +4865,7 @@ type Permission struct {
 
 func (x *Permission) Reset() {
 	*x = Permission{}
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4797,7 +4877,7 @@ func (x *Permission) String() string {
 func (*Permission) ProtoMessage() {}
 
 func (x *Permission) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[66]
+	mi := &file_raftbroker_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4810,7 +4890,7 @@ func (x *Permission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Permission.ProtoReflect.Descriptor instead.
 func (*Permission) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{66}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Permission) GetPrincipal() string {
@@ -4856,7 +4936,7 @@ type Tenant struct {
 
 func (x *Tenant) Reset() {
 	*x = Tenant{}
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4868,7 +4948,7 @@ func (x *Tenant) String() string {
 func (*Tenant) ProtoMessage() {}
 
 func (x *Tenant) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[67]
+	mi := &file_raftbroker_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4881,7 +4961,7 @@ func (x *Tenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tenant.ProtoReflect.Descriptor instead.
 func (*Tenant) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{67}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Tenant) GetName() string {
@@ -4941,7 +5021,7 @@ type DescribeAccessRequest struct {
 
 func (x *DescribeAccessRequest) Reset() {
 	*x = DescribeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4953,7 +5033,7 @@ func (x *DescribeAccessRequest) String() string {
 func (*DescribeAccessRequest) ProtoMessage() {}
 
 func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[68]
+	mi := &file_raftbroker_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4966,7 +5046,7 @@ func (x *DescribeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAccessRequest.ProtoReflect.Descriptor instead.
 func (*DescribeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{68}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
 }
 
 type ChangeAccessRequest struct {
@@ -4986,7 +5066,7 @@ type ChangeAccessRequest struct {
 
 func (x *ChangeAccessRequest) Reset() {
 	*x = ChangeAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4998,7 +5078,7 @@ func (x *ChangeAccessRequest) String() string {
 func (*ChangeAccessRequest) ProtoMessage() {}
 
 func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[69]
+	mi := &file_raftbroker_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5011,7 +5091,7 @@ func (x *ChangeAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{69}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ChangeAccessRequest) GetChange() isChangeAccessRequest_Change {
@@ -5129,7 +5209,7 @@ type ChangeAccessResponse struct {
 
 func (x *ChangeAccessResponse) Reset() {
 	*x = ChangeAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5141,7 +5221,7 @@ func (x *ChangeAccessResponse) String() string {
 func (*ChangeAccessResponse) ProtoMessage() {}
 
 func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[70]
+	mi := &file_raftbroker_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5154,7 +5234,7 @@ func (x *ChangeAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAccessResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{70}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ChangeAccessResponse) GetUnconfirmedMembers() []string {
@@ -5177,7 +5257,7 @@ type CheckAccessRequest struct {
 
 func (x *CheckAccessRequest) Reset() {
 	*x = CheckAccessRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5189,7 +5269,7 @@ func (x *CheckAccessRequest) String() string {
 func (*CheckAccessRequest) ProtoMessage() {}
 
 func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[71]
+	mi := &file_raftbroker_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5202,7 +5282,7 @@ func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessRequest.ProtoReflect.Descriptor instead.
 func (*CheckAccessRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{71}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CheckAccessRequest) GetAction() Action {
@@ -5238,7 +5318,7 @@ type CheckAccessResponse struct {
 
 func (x *CheckAccessResponse) Reset() {
 	*x = CheckAccessResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5250,7 +5330,7 @@ func (x *CheckAccessResponse) String() string {
 func (*CheckAccessResponse) ProtoMessage() {}
 
 func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[72]
+	mi := &file_raftbroker_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5263,7 +5343,7 @@ func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessResponse.ProtoReflect.Descriptor instead.
 func (*CheckAccessResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{72}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CheckAccessResponse) GetAllowed() bool {
@@ -5291,7 +5371,7 @@ type CreateCheckpointRequest struct {
 
 func (x *CreateCheckpointRequest) Reset() {
 	*x = CreateCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5303,7 +5383,7 @@ func (x *CreateCheckpointRequest) String() string {
 func (*CreateCheckpointRequest) ProtoMessage() {}
 
 func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[73]
+	mi := &file_raftbroker_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5316,7 +5396,7 @@ func (x *CreateCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CreateCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{73}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CreateCheckpointRequest) GetShard() int32 {
@@ -5353,7 +5433,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5365,7 +5445,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[74]
+	mi := &file_raftbroker_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5378,7 +5458,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{74}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Checkpoint) GetId() string {
@@ -5442,7 +5522,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5454,7 +5534,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[75]
+	mi := &file_raftbroker_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5467,7 +5547,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{75}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -5502,7 +5582,7 @@ type ReadCheckpointRequest struct {
 
 func (x *ReadCheckpointRequest) Reset() {
 	*x = ReadCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5514,7 +5594,7 @@ func (x *ReadCheckpointRequest) String() string {
 func (*ReadCheckpointRequest) ProtoMessage() {}
 
 func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[76]
+	mi := &file_raftbroker_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5527,7 +5607,7 @@ func (x *ReadCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{76}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ReadCheckpointRequest) GetId() string {
@@ -5561,7 +5641,7 @@ type ReadCheckpointResponse struct {
 
 func (x *ReadCheckpointResponse) Reset() {
 	*x = ReadCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5573,7 +5653,7 @@ func (x *ReadCheckpointResponse) String() string {
 func (*ReadCheckpointResponse) ProtoMessage() {}
 
 func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[77]
+	mi := &file_raftbroker_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5586,7 +5666,7 @@ func (x *ReadCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*ReadCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{77}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ReadCheckpointResponse) GetContent() []byte {
@@ -5605,7 +5685,7 @@ type DeleteCheckpointRequest struct {
 
 func (x *DeleteCheckpointRequest) Reset() {
 	*x = DeleteCheckpointRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5617,7 +5697,7 @@ func (x *DeleteCheckpointRequest) String() string {
 func (*DeleteCheckpointRequest) ProtoMessage() {}
 
 func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[78]
+	mi := &file_raftbroker_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5630,7 +5710,7 @@ func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{78}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DeleteCheckpointRequest) GetId() string {
@@ -5648,7 +5728,7 @@ type DeleteCheckpointResponse struct {
 
 func (x *DeleteCheckpointResponse) Reset() {
 	*x = DeleteCheckpointResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +5740,7 @@ func (x *DeleteCheckpointResponse) String() string {
 func (*DeleteCheckpointResponse) ProtoMessage() {}
 
 func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[79]
+	mi := &file_raftbroker_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +5753,7 @@ func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{79}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
 }
 
 type ReadLogRequest struct {
@@ -5691,7 +5771,7 @@ type ReadLogRequest struct {
 
 func (x *ReadLogRequest) Reset() {
 	*x = ReadLogRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5703,7 +5783,7 @@ func (x *ReadLogRequest) String() string {
 func (*ReadLogRequest) ProtoMessage() {}
 
 func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[80]
+	mi := &file_raftbroker_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5716,7 +5796,7 @@ func (x *ReadLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogRequest.ProtoReflect.Descriptor instead.
 func (*ReadLogRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{80}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ReadLogRequest) GetClusterId() string {
@@ -5763,7 +5843,7 @@ type ReadLogResponse struct {
 
 func (x *ReadLogResponse) Reset() {
 	*x = ReadLogResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5775,7 +5855,7 @@ func (x *ReadLogResponse) String() string {
 func (*ReadLogResponse) ProtoMessage() {}
 
 func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[81]
+	mi := &file_raftbroker_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5788,7 +5868,7 @@ func (x *ReadLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogResponse.ProtoReflect.Descriptor instead.
 func (*ReadLogResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{81}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ReadLogResponse) GetEntries() []*CommittedEntry {
@@ -5831,7 +5911,7 @@ type CommittedEntry struct {
 
 func (x *CommittedEntry) Reset() {
 	*x = CommittedEntry{}
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5843,7 +5923,7 @@ func (x *CommittedEntry) String() string {
 func (*CommittedEntry) ProtoMessage() {}
 
 func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[82]
+	mi := &file_raftbroker_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5856,7 +5936,7 @@ func (x *CommittedEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommittedEntry.ProtoReflect.Descriptor instead.
 func (*CommittedEntry) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{82}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CommittedEntry) GetTerm() int64 {
@@ -5890,7 +5970,7 @@ type RecordBackupRequest struct {
 
 func (x *RecordBackupRequest) Reset() {
 	*x = RecordBackupRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5902,7 +5982,7 @@ func (x *RecordBackupRequest) String() string {
 func (*RecordBackupRequest) ProtoMessage() {}
 
 func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[83]
+	mi := &file_raftbroker_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5915,7 +5995,7 @@ func (x *RecordBackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupRequest.ProtoReflect.Descriptor instead.
 func (*RecordBackupRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{83}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RecordBackupRequest) GetUntilMillis() int64 {
@@ -5933,7 +6013,7 @@ type RecordBackupResponse struct {
 
 func (x *RecordBackupResponse) Reset() {
 	*x = RecordBackupResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5945,7 +6025,7 @@ func (x *RecordBackupResponse) String() string {
 func (*RecordBackupResponse) ProtoMessage() {}
 
 func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[84]
+	mi := &file_raftbroker_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5958,7 +6038,7 @@ func (x *RecordBackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordBackupResponse.ProtoReflect.Descriptor instead.
 func (*RecordBackupResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{84}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
 }
 
 type CheckStorageRequest struct {
@@ -5969,7 +6049,7 @@ type CheckStorageRequest struct {
 
 func (x *CheckStorageRequest) Reset() {
 	*x = CheckStorageRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5981,7 +6061,7 @@ func (x *CheckStorageRequest) String() string {
 func (*CheckStorageRequest) ProtoMessage() {}
 
 func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[85]
+	mi := &file_raftbroker_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5994,7 +6074,7 @@ func (x *CheckStorageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageRequest.ProtoReflect.Descriptor instead.
 func (*CheckStorageRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{85}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
 }
 
 type CheckStorageResponse struct {
@@ -6007,7 +6087,7 @@ type CheckStorageResponse struct {
 
 func (x *CheckStorageResponse) Reset() {
 	*x = CheckStorageResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6019,7 +6099,7 @@ func (x *CheckStorageResponse) String() string {
 func (*CheckStorageResponse) ProtoMessage() {}
 
 func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[86]
+	mi := &file_raftbroker_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6032,7 +6112,7 @@ func (x *CheckStorageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckStorageResponse.ProtoReflect.Descriptor instead.
 func (*CheckStorageResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{86}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *CheckStorageResponse) GetChecks() []*StorageCheck {
@@ -6062,7 +6142,7 @@ type StorageCheck struct {
 
 func (x *StorageCheck) Reset() {
 	*x = StorageCheck{}
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6074,7 +6154,7 @@ func (x *StorageCheck) String() string {
 func (*StorageCheck) ProtoMessage() {}
 
 func (x *StorageCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[87]
+	mi := &file_raftbroker_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6087,7 +6167,7 @@ func (x *StorageCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageCheck.ProtoReflect.Descriptor instead.
 func (*StorageCheck) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{87}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StorageCheck) GetName() string {
@@ -6129,7 +6209,7 @@ type ShardStorage struct {
 
 func (x *ShardStorage) Reset() {
 	*x = ShardStorage{}
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6141,7 +6221,7 @@ func (x *ShardStorage) String() string {
 func (*ShardStorage) ProtoMessage() {}
 
 func (x *ShardStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[88]
+	mi := &file_raftbroker_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6154,7 +6234,7 @@ func (x *ShardStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStorage.ProtoReflect.Descriptor instead.
 func (*ShardStorage) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{88}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ShardStorage) GetShard() int32 {
@@ -6211,7 +6291,7 @@ type MessageIdRange struct {
 
 func (x *MessageIdRange) Reset() {
 	*x = MessageIdRange{}
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6223,7 +6303,7 @@ func (x *MessageIdRange) String() string {
 func (*MessageIdRange) ProtoMessage() {}
 
 func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[89]
+	mi := &file_raftbroker_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6236,7 +6316,7 @@ func (x *MessageIdRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageIdRange.ProtoReflect.Descriptor instead.
 func (*MessageIdRange) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{89}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *MessageIdRange) GetSubject() string {
@@ -6268,7 +6348,7 @@ type DescribeSchemaRequest struct {
 
 func (x *DescribeSchemaRequest) Reset() {
 	*x = DescribeSchemaRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6280,7 +6360,7 @@ func (x *DescribeSchemaRequest) String() string {
 func (*DescribeSchemaRequest) ProtoMessage() {}
 
 func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[90]
+	mi := &file_raftbroker_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6293,7 +6373,7 @@ func (x *DescribeSchemaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{90}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
 }
 
 type DescribeSchemaResponse struct {
@@ -6308,7 +6388,7 @@ type DescribeSchemaResponse struct {
 
 func (x *DescribeSchemaResponse) Reset() {
 	*x = DescribeSchemaResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6320,7 +6400,7 @@ func (x *DescribeSchemaResponse) String() string {
 func (*DescribeSchemaResponse) ProtoMessage() {}
 
 func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[91]
+	mi := &file_raftbroker_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6333,7 +6413,7 @@ func (x *DescribeSchemaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSchemaResponse.ProtoReflect.Descriptor instead.
 func (*DescribeSchemaResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{91}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *DescribeSchemaResponse) GetCql() string {
@@ -6359,7 +6439,7 @@ type SkipLostMessagesRequest struct {
 
 func (x *SkipLostMessagesRequest) Reset() {
 	*x = SkipLostMessagesRequest{}
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6371,7 +6451,7 @@ func (x *SkipLostMessagesRequest) String() string {
 func (*SkipLostMessagesRequest) ProtoMessage() {}
 
 func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[92]
+	mi := &file_raftbroker_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6384,7 +6464,7 @@ func (x *SkipLostMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesRequest.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{92}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SkipLostMessagesRequest) GetRange() *MessageIdRange {
@@ -6404,7 +6484,7 @@ type SkipLostMessagesResponse struct {
 
 func (x *SkipLostMessagesResponse) Reset() {
 	*x = SkipLostMessagesResponse{}
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6416,7 +6496,7 @@ func (x *SkipLostMessagesResponse) String() string {
 func (*SkipLostMessagesResponse) ProtoMessage() {}
 
 func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftbroker_admin_proto_msgTypes[93]
+	mi := &file_raftbroker_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6429,7 +6509,7 @@ func (x *SkipLostMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipLostMessagesResponse.ProtoReflect.Descriptor instead.
 func (*SkipLostMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftbroker_admin_proto_rawDescGZIP(), []int{93}
+	return file_raftbroker_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SkipLostMessagesResponse) GetSkipped() int64 {
@@ -6729,12 +6809,15 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\rremoved_bytes\x18\x03 \x01(\x03R\fremovedBytes\x12-\n" +
 	"\x12forgotten_subjects\x18\x04 \x01(\x03R\x11forgottenSubjects\x12\x18\n" +
 	"\apartial\x18\x05 \x01(\bR\apartial\"\x16\n" +
-	"\x14ListRetentionRequest\"R\n" +
+	"\x14ListRetentionRequest\"j\n" +
 	"\x15ListRetentionResponse\x129\n" +
-	"\bpolicies\x18\x01 \x03(\v2\x1d.broker.admin.RetentionPolicyR\bpolicies\"4\n" +
+	"\bpolicies\x18\x01 \x03(\v2\x1d.broker.admin.RetentionPolicyR\bpolicies\x12\x16\n" +
+	"\x06paused\x18\x02 \x01(\bR\x06paused\"4\n" +
 	"\x16DeleteRetentionRequest\x12\x1a\n" +
 	"\bsubjects\x18\x01 \x01(\tR\bsubjects\"\x19\n" +
-	"\x17DeleteRetentionResponse\"\x91\x01\n" +
+	"\x17DeleteRetentionResponse\"\x18\n" +
+	"\x16ResumeRetentionRequest\"\x19\n" +
+	"\x17ResumeRetentionResponse\"\x91\x01\n" +
 	"\x12CreateGroupRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1b.broker.admin.GroupSettingsR\bsettings\x12.\n" +
@@ -6928,7 +7011,7 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\aMONITOR\x10\a\x12\v\n" +
 	"\aCONSUME\x10\b\x12\n" +
 	"\n" +
-	"\x06BACKUP\x10\t2\x93\x1a\n" +
+	"\x06BACKUP\x10\t2\xf3\x1a\n" +
 	"\x05Admin\x12P\n" +
 	"\fDescribeNode\x12!.broker.admin.DescribeNodeRequest\x1a\x1d.broker.admin.NodeDescription\x12g\n" +
 	"\x12TransferLeadership\x12'.broker.admin.TransferLeadershipRequest\x1a(.broker.admin.TransferLeadershipResponse\x12d\n" +
@@ -6957,7 +7040,8 @@ const file_raftbroker_admin_proto_rawDesc = "" +
 	"\rListPositions\x12\".broker.admin.ListPositionsRequest\x1a#.broker.admin.ListPositionsResponse\x12U\n" +
 	"\fSetRetention\x12!.broker.admin.SetRetentionRequest\x1a\".broker.admin.SetRetentionResponse\x12X\n" +
 	"\rListRetention\x12\".broker.admin.ListRetentionRequest\x1a#.broker.admin.ListRetentionResponse\x12^\n" +
-	"\x0fDeleteRetention\x12$.broker.admin.DeleteRetentionRequest\x1a%.broker.admin.DeleteRetentionResponse\x12Q\n" +
+	"\x0fDeleteRetention\x12$.broker.admin.DeleteRetentionRequest\x1a%.broker.admin.DeleteRetentionResponse\x12^\n" +
+	"\x0fResumeRetention\x12$.broker.admin.ResumeRetentionRequest\x1a%.broker.admin.ResumeRetentionResponse\x12Q\n" +
 	"\x0eDescribeAccess\x12#.broker.admin.DescribeAccessRequest\x1a\x1a.broker.admin.AccessPolicy\x12U\n" +
 	"\fChangeAccess\x12!.broker.admin.ChangeAccessRequest\x1a\".broker.admin.ChangeAccessResponse\x12R\n" +
 	"\vCheckAccess\x12 .broker.admin.CheckAccessRequest\x1a!.broker.admin.CheckAccessResponse\x12S\n" +
@@ -6985,7 +7069,7 @@ func file_raftbroker_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_raftbroker_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
+var file_raftbroker_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
 var file_raftbroker_admin_proto_goTypes = []any{
 	(Action)(0),                        // 0: broker.admin.Action
 	(Member_State)(0),                  // 1: broker.admin.Member.State
@@ -7040,183 +7124,187 @@ var file_raftbroker_admin_proto_goTypes = []any{
 	(*ListRetentionResponse)(nil),      // 50: broker.admin.ListRetentionResponse
 	(*DeleteRetentionRequest)(nil),     // 51: broker.admin.DeleteRetentionRequest
 	(*DeleteRetentionResponse)(nil),    // 52: broker.admin.DeleteRetentionResponse
-	(*CreateGroupRequest)(nil),         // 53: broker.admin.CreateGroupRequest
-	(*ListGroupsRequest)(nil),          // 54: broker.admin.ListGroupsRequest
-	(*ListGroupsResponse)(nil),         // 55: broker.admin.ListGroupsResponse
-	(*DescribeGroupRequest)(nil),       // 56: broker.admin.DescribeGroupRequest
-	(*UpdateGroupRequest)(nil),         // 57: broker.admin.UpdateGroupRequest
-	(*SeekGroupRequest)(nil),           // 58: broker.admin.SeekGroupRequest
-	(*SubjectId)(nil),                  // 59: broker.admin.SubjectId
-	(*DeleteGroupRequest)(nil),         // 60: broker.admin.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),        // 61: broker.admin.DeleteGroupResponse
-	(*DeadLetter)(nil),                 // 62: broker.admin.DeadLetter
-	(*ListDeadLettersRequest)(nil),     // 63: broker.admin.ListDeadLettersRequest
-	(*ListDeadLettersResponse)(nil),    // 64: broker.admin.ListDeadLettersResponse
-	(*DeadLetterRequest)(nil),          // 65: broker.admin.DeadLetterRequest
-	(*ResendDeadLetterResponse)(nil),   // 66: broker.admin.ResendDeadLetterResponse
-	(*DropDeadLetterResponse)(nil),     // 67: broker.admin.DropDeadLetterResponse
-	(*AccessPolicy)(nil),               // 68: broker.admin.AccessPolicy
-	(*ApiKey)(nil),                     // 69: broker.admin.ApiKey
-	(*Permission)(nil),                 // 70: broker.admin.Permission
-	(*Tenant)(nil),                     // 71: broker.admin.Tenant
-	(*DescribeAccessRequest)(nil),      // 72: broker.admin.DescribeAccessRequest
-	(*ChangeAccessRequest)(nil),        // 73: broker.admin.ChangeAccessRequest
-	(*ChangeAccessResponse)(nil),       // 74: broker.admin.ChangeAccessResponse
-	(*CheckAccessRequest)(nil),         // 75: broker.admin.CheckAccessRequest
-	(*CheckAccessResponse)(nil),        // 76: broker.admin.CheckAccessResponse
-	(*CreateCheckpointRequest)(nil),    // 77: broker.admin.CreateCheckpointRequest
-	(*Checkpoint)(nil),                 // 78: broker.admin.Checkpoint
-	(*CheckpointFile)(nil),             // 79: broker.admin.CheckpointFile
-	(*ReadCheckpointRequest)(nil),      // 80: broker.admin.ReadCheckpointRequest
-	(*ReadCheckpointResponse)(nil),     // 81: broker.admin.ReadCheckpointResponse
-	(*DeleteCheckpointRequest)(nil),    // 82: broker.admin.DeleteCheckpointRequest
-	(*DeleteCheckpointResponse)(nil),   // 83: broker.admin.DeleteCheckpointResponse
-	(*ReadLogRequest)(nil),             // 84: broker.admin.ReadLogRequest
-	(*ReadLogResponse)(nil),            // 85: broker.admin.ReadLogResponse
-	(*CommittedEntry)(nil),             // 86: broker.admin.CommittedEntry
-	(*RecordBackupRequest)(nil),        // 87: broker.admin.RecordBackupRequest
-	(*RecordBackupResponse)(nil),       // 88: broker.admin.RecordBackupResponse
-	(*CheckStorageRequest)(nil),        // 89: broker.admin.CheckStorageRequest
-	(*CheckStorageResponse)(nil),       // 90: broker.admin.CheckStorageResponse
-	(*StorageCheck)(nil),               // 91: broker.admin.StorageCheck
-	(*ShardStorage)(nil),               // 92: broker.admin.ShardStorage
-	(*MessageIdRange)(nil),             // 93: broker.admin.MessageIdRange
-	(*DescribeSchemaRequest)(nil),      // 94: broker.admin.DescribeSchemaRequest
-	(*DescribeSchemaResponse)(nil),     // 95: broker.admin.DescribeSchemaResponse
-	(*SkipLostMessagesRequest)(nil),    // 96: broker.admin.SkipLostMessagesRequest
-	(*SkipLostMessagesResponse)(nil),   // 97: broker.admin.SkipLostMessagesResponse
-	nil,                                // 98: broker.admin.DeadLetter.HeadersEntry
+	(*ResumeRetentionRequest)(nil),     // 53: broker.admin.ResumeRetentionRequest
+	(*ResumeRetentionResponse)(nil),    // 54: broker.admin.ResumeRetentionResponse
+	(*CreateGroupRequest)(nil),         // 55: broker.admin.CreateGroupRequest
+	(*ListGroupsRequest)(nil),          // 56: broker.admin.ListGroupsRequest
+	(*ListGroupsResponse)(nil),         // 57: broker.admin.ListGroupsResponse
+	(*DescribeGroupRequest)(nil),       // 58: broker.admin.DescribeGroupRequest
+	(*UpdateGroupRequest)(nil),         // 59: broker.admin.UpdateGroupRequest
+	(*SeekGroupRequest)(nil),           // 60: broker.admin.SeekGroupRequest
+	(*SubjectId)(nil),                  // 61: broker.admin.SubjectId
+	(*DeleteGroupRequest)(nil),         // 62: broker.admin.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),        // 63: broker.admin.DeleteGroupResponse
+	(*DeadLetter)(nil),                 // 64: broker.admin.DeadLetter
+	(*ListDeadLettersRequest)(nil),     // 65: broker.admin.ListDeadLettersRequest
+	(*ListDeadLettersResponse)(nil),    // 66: broker.admin.ListDeadLettersResponse
+	(*DeadLetterRequest)(nil),          // 67: broker.admin.DeadLetterRequest
+	(*ResendDeadLetterResponse)(nil),   // 68: broker.admin.ResendDeadLetterResponse
+	(*DropDeadLetterResponse)(nil),     // 69: broker.admin.DropDeadLetterResponse
+	(*AccessPolicy)(nil),               // 70: broker.admin.AccessPolicy
+	(*ApiKey)(nil),                     // 71: broker.admin.ApiKey
+	(*Permission)(nil),                 // 72: broker.admin.Permission
+	(*Tenant)(nil),                     // 73: broker.admin.Tenant
+	(*DescribeAccessRequest)(nil),      // 74: broker.admin.DescribeAccessRequest
+	(*ChangeAccessRequest)(nil),        // 75: broker.admin.ChangeAccessRequest
+	(*ChangeAccessResponse)(nil),       // 76: broker.admin.ChangeAccessResponse
+	(*CheckAccessRequest)(nil),         // 77: broker.admin.CheckAccessRequest
+	(*CheckAccessResponse)(nil),        // 78: broker.admin.CheckAccessResponse
+	(*CreateCheckpointRequest)(nil),    // 79: broker.admin.CreateCheckpointRequest
+	(*Checkpoint)(nil),                 // 80: broker.admin.Checkpoint
+	(*CheckpointFile)(nil),             // 81: broker.admin.CheckpointFile
+	(*ReadCheckpointRequest)(nil),      // 82: broker.admin.ReadCheckpointRequest
+	(*ReadCheckpointResponse)(nil),     // 83: broker.admin.ReadCheckpointResponse
+	(*DeleteCheckpointRequest)(nil),    // 84: broker.admin.DeleteCheckpointRequest
+	(*DeleteCheckpointResponse)(nil),   // 85: broker.admin.DeleteCheckpointResponse
+	(*ReadLogRequest)(nil),             // 86: broker.admin.ReadLogRequest
+	(*ReadLogResponse)(nil),            // 87: broker.admin.ReadLogResponse
+	(*CommittedEntry)(nil),             // 88: broker.admin.CommittedEntry
+	(*RecordBackupRequest)(nil),        // 89: broker.admin.RecordBackupRequest
+	(*RecordBackupResponse)(nil),       // 90: broker.admin.RecordBackupResponse
+	(*CheckStorageRequest)(nil),        // 91: broker.admin.CheckStorageRequest
+	(*CheckStorageResponse)(nil),       // 92: broker.admin.CheckStorageResponse
+	(*StorageCheck)(nil),               // 93: broker.admin.StorageCheck
+	(*ShardStorage)(nil),               // 94: broker.admin.ShardStorage
+	(*MessageIdRange)(nil),             // 95: broker.admin.MessageIdRange
+	(*DescribeSchemaRequest)(nil),      // 96: broker.admin.DescribeSchemaRequest
+	(*DescribeSchemaResponse)(nil),     // 97: broker.admin.DescribeSchemaResponse
+	(*SkipLostMessagesRequest)(nil),    // 98: broker.admin.SkipLostMessagesRequest
+	(*SkipLostMessagesResponse)(nil),   // 99: broker.admin.SkipLostMessagesResponse
+	nil,                                // 100: broker.admin.DeadLetter.HeadersEntry
 }
 var file_raftbroker_admin_proto_depIdxs = []int32{
-	9,  // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
-	10, // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
-	6,  // 2: broker.admin.NodeDescription.activity:type_name -> broker.admin.Activity
-	7,  // 3: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
-	7,  // 4: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
-	8,  // 5: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
-	1,  // 6: broker.admin.Member.state:type_name -> broker.admin.Member.State
-	2,  // 7: broker.admin.Replica.role:type_name -> broker.admin.Replica.Role
-	13, // 8: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
-	16, // 9: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
-	17, // 10: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
-	3,  // 11: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
-	19, // 12: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
-	22, // 13: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
-	22, // 14: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	23, // 15: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
-	22, // 16: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
-	33, // 17: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
-	38, // 18: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
-	39, // 19: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
-	42, // 20: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
-	45, // 21: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
-	22, // 22: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
-	46, // 23: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
-	46, // 24: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
-	33, // 25: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	34, // 26: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
-	35, // 27: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
-	33, // 28: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
-	34, // 29: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
-	59, // 30: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
-	98, // 31: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
-	62, // 32: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
-	69, // 33: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
-	70, // 34: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
-	71, // 35: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
-	0,  // 36: broker.admin.Permission.actions:type_name -> broker.admin.Action
-	69, // 37: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
-	70, // 38: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
-	70, // 39: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
-	71, // 40: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
-	0,  // 41: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
-	79, // 42: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
-	86, // 43: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
-	91, // 44: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
-	92, // 45: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
-	93, // 46: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
-	93, // 47: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
-	4,  // 48: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
-	20, // 49: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
-	11, // 50: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
-	14, // 51: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
-	18, // 52: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
-	24, // 53: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
-	25, // 54: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
-	27, // 55: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
-	28, // 56: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
-	29, // 57: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
-	31, // 58: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
-	53, // 59: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
-	54, // 60: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
-	56, // 61: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
-	57, // 62: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
-	58, // 63: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
-	60, // 64: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
-	36, // 65: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
-	40, // 66: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
-	63, // 67: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
-	65, // 68: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	65, // 69: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	65, // 70: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
-	43, // 71: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
-	47, // 72: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
-	49, // 73: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
-	51, // 74: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
-	72, // 75: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
-	73, // 76: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
-	75, // 77: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
-	77, // 78: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
-	80, // 79: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
-	82, // 80: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
-	84, // 81: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
-	87, // 82: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
-	89, // 83: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
-	94, // 84: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
-	96, // 85: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
-	5,  // 86: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
-	21, // 87: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
-	12, // 88: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
-	15, // 89: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
-	15, // 90: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
-	23, // 91: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
-	26, // 92: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
-	23, // 93: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
-	23, // 94: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
-	30, // 95: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
-	32, // 96: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
-	35, // 97: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
-	55, // 98: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
-	35, // 99: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
-	35, // 100: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
-	35, // 101: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
-	61, // 102: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
-	37, // 103: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
-	41, // 104: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
-	64, // 105: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
-	62, // 106: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
-	66, // 107: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
-	67, // 108: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
-	44, // 109: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
-	48, // 110: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
-	50, // 111: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
-	52, // 112: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
-	68, // 113: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
-	74, // 114: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
-	76, // 115: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
-	78, // 116: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
-	81, // 117: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
-	83, // 118: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
-	85, // 119: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
-	88, // 120: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
-	90, // 121: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
-	95, // 122: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
-	97, // 123: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
-	86, // [86:124] is the sub-list for method output_type
-	48, // [48:86] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	9,   // 0: broker.admin.NodeDescription.members:type_name -> broker.admin.Member
+	10,  // 1: broker.admin.NodeDescription.replicas:type_name -> broker.admin.Replica
+	6,   // 2: broker.admin.NodeDescription.activity:type_name -> broker.admin.Activity
+	7,   // 3: broker.admin.Activity.publishes:type_name -> broker.admin.Durations
+	7,   // 4: broker.admin.Activity.fetches:type_name -> broker.admin.Durations
+	8,   // 5: broker.admin.Durations.buckets:type_name -> broker.admin.DurationBucket
+	1,   // 6: broker.admin.Member.state:type_name -> broker.admin.Member.State
+	2,   // 7: broker.admin.Replica.role:type_name -> broker.admin.Replica.Role
+	13,  // 8: broker.admin.ListSubscriptionsResponse.subscriptions:type_name -> broker.admin.SubscriptionDescription
+	16,  // 9: broker.admin.ClusterDescription.members:type_name -> broker.admin.ClusterMember
+	17,  // 10: broker.admin.ClusterDescription.shards:type_name -> broker.admin.ShardPlacement
+	3,   // 11: broker.admin.ClusterMember.state:type_name -> broker.admin.ClusterMember.State
+	19,  // 12: broker.admin.ChangeClusterRequest.move:type_name -> broker.admin.MoveReplica
+	22,  // 13: broker.admin.SubjectDescription.settings:type_name -> broker.admin.SubjectSettings
+	22,  // 14: broker.admin.CreateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	23,  // 15: broker.admin.ListSubjectsResponse.subjects:type_name -> broker.admin.SubjectDescription
+	22,  // 16: broker.admin.UpdateSubjectRequest.settings:type_name -> broker.admin.SubjectSettings
+	33,  // 17: broker.admin.GroupDescription.settings:type_name -> broker.admin.GroupSettings
+	38,  // 18: broker.admin.ListWorkersResponse.workers:type_name -> broker.admin.WorkerDescription
+	39,  // 19: broker.admin.WorkerDescription.held:type_name -> broker.admin.HeldMessage
+	42,  // 20: broker.admin.ListRetriesResponse.retries:type_name -> broker.admin.Retry
+	45,  // 21: broker.admin.ListPositionsResponse.positions:type_name -> broker.admin.Position
+	22,  // 22: broker.admin.RetentionPolicy.limits:type_name -> broker.admin.SubjectSettings
+	46,  // 23: broker.admin.SetRetentionRequest.policy:type_name -> broker.admin.RetentionPolicy
+	46,  // 24: broker.admin.ListRetentionResponse.policies:type_name -> broker.admin.RetentionPolicy
+	33,  // 25: broker.admin.CreateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	34,  // 26: broker.admin.CreateGroupRequest.start:type_name -> broker.admin.GroupStart
+	35,  // 27: broker.admin.ListGroupsResponse.groups:type_name -> broker.admin.GroupDescription
+	33,  // 28: broker.admin.UpdateGroupRequest.settings:type_name -> broker.admin.GroupSettings
+	34,  // 29: broker.admin.SeekGroupRequest.start:type_name -> broker.admin.GroupStart
+	61,  // 30: broker.admin.SeekGroupRequest.message:type_name -> broker.admin.SubjectId
+	100, // 31: broker.admin.DeadLetter.headers:type_name -> broker.admin.DeadLetter.HeadersEntry
+	64,  // 32: broker.admin.ListDeadLettersResponse.dead_letters:type_name -> broker.admin.DeadLetter
+	71,  // 33: broker.admin.AccessPolicy.keys:type_name -> broker.admin.ApiKey
+	72,  // 34: broker.admin.AccessPolicy.permissions:type_name -> broker.admin.Permission
+	73,  // 35: broker.admin.AccessPolicy.tenants:type_name -> broker.admin.Tenant
+	0,   // 36: broker.admin.Permission.actions:type_name -> broker.admin.Action
+	71,  // 37: broker.admin.ChangeAccessRequest.create_key:type_name -> broker.admin.ApiKey
+	72,  // 38: broker.admin.ChangeAccessRequest.grant:type_name -> broker.admin.Permission
+	72,  // 39: broker.admin.ChangeAccessRequest.revoke:type_name -> broker.admin.Permission
+	73,  // 40: broker.admin.ChangeAccessRequest.set_tenant:type_name -> broker.admin.Tenant
+	0,   // 41: broker.admin.CheckAccessRequest.action:type_name -> broker.admin.Action
+	81,  // 42: broker.admin.Checkpoint.files:type_name -> broker.admin.CheckpointFile
+	88,  // 43: broker.admin.ReadLogResponse.entries:type_name -> broker.admin.CommittedEntry
+	93,  // 44: broker.admin.CheckStorageResponse.checks:type_name -> broker.admin.StorageCheck
+	94,  // 45: broker.admin.CheckStorageResponse.shards:type_name -> broker.admin.ShardStorage
+	95,  // 46: broker.admin.ShardStorage.lost:type_name -> broker.admin.MessageIdRange
+	95,  // 47: broker.admin.SkipLostMessagesRequest.range:type_name -> broker.admin.MessageIdRange
+	4,   // 48: broker.admin.Admin.DescribeNode:input_type -> broker.admin.DescribeNodeRequest
+	20,  // 49: broker.admin.Admin.TransferLeadership:input_type -> broker.admin.TransferLeadershipRequest
+	11,  // 50: broker.admin.Admin.ListSubscriptions:input_type -> broker.admin.ListSubscriptionsRequest
+	14,  // 51: broker.admin.Admin.DescribeCluster:input_type -> broker.admin.DescribeClusterRequest
+	18,  // 52: broker.admin.Admin.ChangeCluster:input_type -> broker.admin.ChangeClusterRequest
+	24,  // 53: broker.admin.Admin.CreateSubject:input_type -> broker.admin.CreateSubjectRequest
+	25,  // 54: broker.admin.Admin.ListSubjects:input_type -> broker.admin.ListSubjectsRequest
+	27,  // 55: broker.admin.Admin.DescribeSubject:input_type -> broker.admin.DescribeSubjectRequest
+	28,  // 56: broker.admin.Admin.UpdateSubject:input_type -> broker.admin.UpdateSubjectRequest
+	29,  // 57: broker.admin.Admin.PurgeSubject:input_type -> broker.admin.PurgeSubjectRequest
+	31,  // 58: broker.admin.Admin.DeleteSubject:input_type -> broker.admin.DeleteSubjectRequest
+	55,  // 59: broker.admin.Admin.CreateGroup:input_type -> broker.admin.CreateGroupRequest
+	56,  // 60: broker.admin.Admin.ListGroups:input_type -> broker.admin.ListGroupsRequest
+	58,  // 61: broker.admin.Admin.DescribeGroup:input_type -> broker.admin.DescribeGroupRequest
+	59,  // 62: broker.admin.Admin.UpdateGroup:input_type -> broker.admin.UpdateGroupRequest
+	60,  // 63: broker.admin.Admin.SeekGroup:input_type -> broker.admin.SeekGroupRequest
+	62,  // 64: broker.admin.Admin.DeleteGroup:input_type -> broker.admin.DeleteGroupRequest
+	36,  // 65: broker.admin.Admin.ListWorkers:input_type -> broker.admin.ListWorkersRequest
+	40,  // 66: broker.admin.Admin.ListRetries:input_type -> broker.admin.ListRetriesRequest
+	65,  // 67: broker.admin.Admin.ListDeadLetters:input_type -> broker.admin.ListDeadLettersRequest
+	67,  // 68: broker.admin.Admin.ReadDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	67,  // 69: broker.admin.Admin.ResendDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	67,  // 70: broker.admin.Admin.DropDeadLetter:input_type -> broker.admin.DeadLetterRequest
+	43,  // 71: broker.admin.Admin.ListPositions:input_type -> broker.admin.ListPositionsRequest
+	47,  // 72: broker.admin.Admin.SetRetention:input_type -> broker.admin.SetRetentionRequest
+	49,  // 73: broker.admin.Admin.ListRetention:input_type -> broker.admin.ListRetentionRequest
+	51,  // 74: broker.admin.Admin.DeleteRetention:input_type -> broker.admin.DeleteRetentionRequest
+	53,  // 75: broker.admin.Admin.ResumeRetention:input_type -> broker.admin.ResumeRetentionRequest
+	74,  // 76: broker.admin.Admin.DescribeAccess:input_type -> broker.admin.DescribeAccessRequest
+	75,  // 77: broker.admin.Admin.ChangeAccess:input_type -> broker.admin.ChangeAccessRequest
+	77,  // 78: broker.admin.Admin.CheckAccess:input_type -> broker.admin.CheckAccessRequest
+	79,  // 79: broker.admin.Admin.CreateCheckpoint:input_type -> broker.admin.CreateCheckpointRequest
+	82,  // 80: broker.admin.Admin.ReadCheckpoint:input_type -> broker.admin.ReadCheckpointRequest
+	84,  // 81: broker.admin.Admin.DeleteCheckpoint:input_type -> broker.admin.DeleteCheckpointRequest
+	86,  // 82: broker.admin.Admin.ReadLog:input_type -> broker.admin.ReadLogRequest
+	89,  // 83: broker.admin.Admin.RecordBackup:input_type -> broker.admin.RecordBackupRequest
+	91,  // 84: broker.admin.Admin.CheckStorage:input_type -> broker.admin.CheckStorageRequest
+	96,  // 85: broker.admin.Admin.DescribeSchema:input_type -> broker.admin.DescribeSchemaRequest
+	98,  // 86: broker.admin.Admin.SkipLostMessages:input_type -> broker.admin.SkipLostMessagesRequest
+	5,   // 87: broker.admin.Admin.DescribeNode:output_type -> broker.admin.NodeDescription
+	21,  // 88: broker.admin.Admin.TransferLeadership:output_type -> broker.admin.TransferLeadershipResponse
+	12,  // 89: broker.admin.Admin.ListSubscriptions:output_type -> broker.admin.ListSubscriptionsResponse
+	15,  // 90: broker.admin.Admin.DescribeCluster:output_type -> broker.admin.ClusterDescription
+	15,  // 91: broker.admin.Admin.ChangeCluster:output_type -> broker.admin.ClusterDescription
+	23,  // 92: broker.admin.Admin.CreateSubject:output_type -> broker.admin.SubjectDescription
+	26,  // 93: broker.admin.Admin.ListSubjects:output_type -> broker.admin.ListSubjectsResponse
+	23,  // 94: broker.admin.Admin.DescribeSubject:output_type -> broker.admin.SubjectDescription
+	23,  // 95: broker.admin.Admin.UpdateSubject:output_type -> broker.admin.SubjectDescription
+	30,  // 96: broker.admin.Admin.PurgeSubject:output_type -> broker.admin.PurgeSubjectResponse
+	32,  // 97: broker.admin.Admin.DeleteSubject:output_type -> broker.admin.DeleteSubjectResponse
+	35,  // 98: broker.admin.Admin.CreateGroup:output_type -> broker.admin.GroupDescription
+	57,  // 99: broker.admin.Admin.ListGroups:output_type -> broker.admin.ListGroupsResponse
+	35,  // 100: broker.admin.Admin.DescribeGroup:output_type -> broker.admin.GroupDescription
+	35,  // 101: broker.admin.Admin.UpdateGroup:output_type -> broker.admin.GroupDescription
+	35,  // 102: broker.admin.Admin.SeekGroup:output_type -> broker.admin.GroupDescription
+	63,  // 103: broker.admin.Admin.DeleteGroup:output_type -> broker.admin.DeleteGroupResponse
+	37,  // 104: broker.admin.Admin.ListWorkers:output_type -> broker.admin.ListWorkersResponse
+	41,  // 105: broker.admin.Admin.ListRetries:output_type -> broker.admin.ListRetriesResponse
+	66,  // 106: broker.admin.Admin.ListDeadLetters:output_type -> broker.admin.ListDeadLettersResponse
+	64,  // 107: broker.admin.Admin.ReadDeadLetter:output_type -> broker.admin.DeadLetter
+	68,  // 108: broker.admin.Admin.ResendDeadLetter:output_type -> broker.admin.ResendDeadLetterResponse
+	69,  // 109: broker.admin.Admin.DropDeadLetter:output_type -> broker.admin.DropDeadLetterResponse
+	44,  // 110: broker.admin.Admin.ListPositions:output_type -> broker.admin.ListPositionsResponse
+	48,  // 111: broker.admin.Admin.SetRetention:output_type -> broker.admin.SetRetentionResponse
+	50,  // 112: broker.admin.Admin.ListRetention:output_type -> broker.admin.ListRetentionResponse
+	52,  // 113: broker.admin.Admin.DeleteRetention:output_type -> broker.admin.DeleteRetentionResponse
+	54,  // 114: broker.admin.Admin.ResumeRetention:output_type -> broker.admin.ResumeRetentionResponse
+	70,  // 115: broker.admin.Admin.DescribeAccess:output_type -> broker.admin.AccessPolicy
+	76,  // 116: broker.admin.Admin.ChangeAccess:output_type -> broker.admin.ChangeAccessResponse
+	78,  // 117: broker.admin.Admin.CheckAccess:output_type -> broker.admin.CheckAccessResponse
+	80,  // 118: broker.admin.Admin.CreateCheckpoint:output_type -> broker.admin.Checkpoint
+	83,  // 119: broker.admin.Admin.ReadCheckpoint:output_type -> broker.admin.ReadCheckpointResponse
+	85,  // 120: broker.admin.Admin.DeleteCheckpoint:output_type -> broker.admin.DeleteCheckpointResponse
+	87,  // 121: broker.admin.Admin.ReadLog:output_type -> broker.admin.ReadLogResponse
+	90,  // 122: broker.admin.Admin.RecordBackup:output_type -> broker.admin.RecordBackupResponse
+	92,  // 123: broker.admin.Admin.CheckStorage:output_type -> broker.admin.CheckStorageResponse
+	97,  // 124: broker.admin.Admin.DescribeSchema:output_type -> broker.admin.DescribeSchemaResponse
+	99,  // 125: broker.admin.Admin.SkipLostMessages:output_type -> broker.admin.SkipLostMessagesResponse
+	87,  // [87:126] is the sub-list for method output_type
+	48,  // [48:87] is the sub-list for method input_type
+	48,  // [48:48] is the sub-list for extension type_name
+	48,  // [48:48] is the sub-list for extension extendee
+	0,   // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_raftbroker_admin_proto_init() }
@@ -7240,12 +7328,12 @@ func file_raftbroker_admin_proto_init() {
 		(*GroupStart_Now)(nil),
 		(*GroupStart_TimeMillis)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[54].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[56].OneofWrappers = []any{
 		(*SeekGroupRequest_Start)(nil),
 		(*SeekGroupRequest_Message)(nil),
 	}
-	file_raftbroker_admin_proto_msgTypes[67].OneofWrappers = []any{}
-	file_raftbroker_admin_proto_msgTypes[69].OneofWrappers = []any{
+	file_raftbroker_admin_proto_msgTypes[69].OneofWrappers = []any{}
+	file_raftbroker_admin_proto_msgTypes[71].OneofWrappers = []any{
 		(*ChangeAccessRequest_CreateKey)(nil),
 		(*ChangeAccessRequest_RevokeKey)(nil),
 		(*ChangeAccessRequest_Grant)(nil),
@@ -7259,7 +7347,7 @@ func file_raftbroker_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftbroker_admin_proto_rawDesc), len(file_raftbroker_admin_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   95,
+			NumMessages:   97,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -48,6 +48,7 @@ const (
 	Admin_SetRetention_FullMethodName       = "/broker.admin.Admin/SetRetention"
 	Admin_ListRetention_FullMethodName      = "/broker.admin.Admin/ListRetention"
 	Admin_DeleteRetention_FullMethodName    = "/broker.admin.Admin/DeleteRetention"
+	Admin_ResumeRetention_FullMethodName    = "/broker.admin.Admin/ResumeRetention"
 	Admin_DescribeAccess_FullMethodName     = "/broker.admin.Admin/DescribeAccess"
 	Admin_ChangeAccess_FullMethodName       = "/broker.admin.Admin/ChangeAccess"
 	Admin_CheckAccess_FullMethodName        = "/broker.admin.Admin/CheckAccess"
@@ -134,6 +135,8 @@ type AdminClient interface {
 	// Deletes the retention policy of a pattern. Its subjects then follow the next policy that matches them, if any. Errors: NOT_FOUND
 	// (RETENTION_NOT_FOUND).
 	DeleteRetention(ctx context.Context, in *DeleteRetentionRequest, opts ...grpc.CallOption) (*DeleteRetentionResponse, error)
+	// Resumes retention, which a disaster recovery pauses. Requires the permission to administer all subjects.
+	ResumeRetention(ctx context.Context, in *ResumeRetentionRequest, opts ...grpc.CallOption) (*ResumeRetentionResponse, error)
 	// Describes the API keys, permissions and tenants.
 	DescribeAccess(ctx context.Context, in *DescribeAccessRequest, opts ...grpc.CallOption) (*AccessPolicy, error)
 	// Changes a key, a permission or a tenant. Answers when all reachable nodes apply the change, also to open streams. Errors:
@@ -442,6 +445,16 @@ func (c *adminClient) DeleteRetention(ctx context.Context, in *DeleteRetentionRe
 	return out, nil
 }
 
+func (c *adminClient) ResumeRetention(ctx context.Context, in *ResumeRetentionRequest, opts ...grpc.CallOption) (*ResumeRetentionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeRetentionResponse)
+	err := c.cc.Invoke(ctx, Admin_ResumeRetention_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) DescribeAccess(ctx context.Context, in *DescribeAccessRequest, opts ...grpc.CallOption) (*AccessPolicy, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AccessPolicy)
@@ -625,6 +638,8 @@ type AdminServer interface {
 	// Deletes the retention policy of a pattern. Its subjects then follow the next policy that matches them, if any. Errors: NOT_FOUND
 	// (RETENTION_NOT_FOUND).
 	DeleteRetention(context.Context, *DeleteRetentionRequest) (*DeleteRetentionResponse, error)
+	// Resumes retention, which a disaster recovery pauses. Requires the permission to administer all subjects.
+	ResumeRetention(context.Context, *ResumeRetentionRequest) (*ResumeRetentionResponse, error)
 	// Describes the API keys, permissions and tenants.
 	DescribeAccess(context.Context, *DescribeAccessRequest) (*AccessPolicy, error)
 	// Changes a key, a permission or a tenant. Answers when all reachable nodes apply the change, also to open streams. Errors:
@@ -743,6 +758,9 @@ func (UnimplementedAdminServer) ListRetention(context.Context, *ListRetentionReq
 }
 func (UnimplementedAdminServer) DeleteRetention(context.Context, *DeleteRetentionRequest) (*DeleteRetentionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteRetention not implemented")
+}
+func (UnimplementedAdminServer) ResumeRetention(context.Context, *ResumeRetentionRequest) (*ResumeRetentionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeRetention not implemented")
 }
 func (UnimplementedAdminServer) DescribeAccess(context.Context, *DescribeAccessRequest) (*AccessPolicy, error) {
 	return nil, status.Error(codes.Unimplemented, "method DescribeAccess not implemented")
@@ -1284,6 +1302,24 @@ func _Admin_DeleteRetention_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_ResumeRetention_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeRetentionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).ResumeRetention(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_ResumeRetention_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).ResumeRetention(ctx, req.(*ResumeRetentionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_DescribeAccess_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DescribeAccessRequest)
 	if err := dec(in); err != nil {
@@ -1596,6 +1632,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteRetention",
 			Handler:    _Admin_DeleteRetention_Handler,
+		},
+		{
+			MethodName: "ResumeRetention",
+			Handler:    _Admin_ResumeRetention_Handler,
 		},
 		{
 			MethodName: "DescribeAccess",

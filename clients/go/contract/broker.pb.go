@@ -200,7 +200,7 @@ type PublishRequest struct {
 	// Any bytes. At most 4 MiB (setting limits.maxBodyBytes), or the limit of the subject.
 	Body []byte `protobuf:"bytes,2,opt,name=body,proto3" json:"body,omitempty"`
 	// Seconds until the message expires, counted from its acceptance by the leader. 0: never, unless the subject has a default
-	// expiration or a maximum age (broker.admin). A negative value is refused with INVALID_ARGUMENT.
+	// expiration (broker.admin). A negative value is refused with INVALID_ARGUMENT.
 	ExpirationSeconds int32 `protobuf:"varint,3,opt,name=expirationSeconds,proto3" json:"expirationSeconds,omitempty"`
 	// Delivered with the message unchanged. Keys and values together have at most 16 KiB; a key has 1 to 128 bytes.
 	Headers map[string]string `protobuf:"bytes,4,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`

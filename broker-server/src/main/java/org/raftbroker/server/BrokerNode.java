@@ -525,7 +525,9 @@ public final class BrokerNode {
       servedNothingNanos = System.nanoTime();
     }
     // A shard without a quorum fails only its own subjects, and no other node serves them either.
+    // Beside nodes of another cluster, however, this node may have been replaced by a recovery.
     if (!servesAnyShard
+        || !own.foreignNodes().isEmpty()
         || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {
       reasons.addAll(ofLeaderlessShards);
       ofLeaderlessShards.clear();

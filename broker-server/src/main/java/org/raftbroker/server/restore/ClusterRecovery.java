@@ -290,6 +290,13 @@ public final class ClusterRecovery {
         && plan.getShards(0).getSource() != Source.REPLICA) {
       var unused = catalog.isClaimedBy(earlier.archiveId()); // rejects another cluster's schema
     }
+    if (catalog != null
+        && earlier.archiveId().isEmpty()
+        && plan.getShards(0).getSource() == Source.BACKUP
+        && !catalog.archiveId().isEmpty()) {
+      throw new ArchiveException(
+          "the backup is from before the databases were enabled, and they contain later history; restore that with restore.fromDatabases, or name an empty postgres.schema and cassandra.keyspace");
+    }
     int replicas = plan.getClusterId().isEmpty() ? firstMap.replicas() : earlier.replicas();
     ClusterMap map = RecoveryPlans.clusterMap(plan, layout, replicas).inheriting(earlier);
     return map.withPlacements(Placement.of(map));

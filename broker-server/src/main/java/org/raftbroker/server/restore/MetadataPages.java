@@ -20,6 +20,7 @@ import org.raftbroker.proto.log.LogMetadataPage;
 import org.raftbroker.proto.log.LogMetadataPage.Row;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
+import org.raftbroker.storage.SubjectState;
 
 /**
  * Reads a shard's metadata while the shard changes. Page boundaries depend on the rows' keys, so
@@ -83,6 +84,11 @@ final class MetadataPages {
   private void addCursor(Group group, Subject subject) {
     Cursor cursor = reader.cursor(group, subject);
     cursor.clearResent();
+    SubjectState state = reader.subject(subject);
+    // The catalog has no publish times, so a restore could not tell that the group started later.
+    if (cursor.isEmpty() && state != null && state.head().millis() < group.startMillis()) {
+      cursor.startAfter(state.lastId());
+    }
     if (!cursor.isEmpty()) {
       add(
           Row.newBuilder()

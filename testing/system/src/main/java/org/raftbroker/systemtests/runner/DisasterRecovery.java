@@ -46,6 +46,8 @@ import org.raftbroker.systemtests.original.PublishRequest;
 final class DisasterRecovery {
   private static final String GROUP = "recovered";
   private static final String LATE_GROUP = "late";
+  private static final String IDLE_GROUP = "idle";
+  private static final List<String> IDLE = subjects("recovered.idle.");
   private static final List<String> JOBS = subjects("recovered.jobs.");
   private static final List<String> EVENTS = subjects("recovered.events.");
 
@@ -100,7 +102,7 @@ final class DisasterRecovery {
   }
 
   /** Gives each job subject a settled job, a dead letter and a waiting job. */
-  private void createState() throws InterruptedException {
+  private void createState() throws IOException, InterruptedException {
     testbed
         .client()
         .groups()
@@ -121,6 +123,10 @@ final class DisasterRecovery {
     work("poison", job -> job.deadLetter("failed"));
     JOBS.forEach(subject -> publish(subject, "waiting"));
     EVENTS.forEach(subject -> mustSurvive.add(publish(subject, "before the disaster")));
+    IDLE.forEach(subject -> publish(subject, "before its group"));
+    testbed
+        .brokerctl()
+        .run("groups", "create", IDLE_GROUP, "--subjects=recovered.idle.>", "--from=now");
     awaitEvicted();
   }
 
@@ -251,6 +257,9 @@ final class DisasterRecovery {
     report.require(
         group.getBacklog() == 2L * JOBS.size() && group.getDeadLetters() == JOBS.size(),
         "the recovered group has wrong counts: " + group);
+    report.require(
+        groups.describe(IDLE_GROUP).join().getBacklog() == 0,
+        "a recovered group counts messages from before its start");
     for (String subject : JOBS) {
       report.require(
           groups.readDeadLetter(GROUP, subject, 2).join().toString().contains("poison"),
