@@ -285,17 +285,8 @@ public final class ClusterRecovery {
         stored.version() == 0
             ? firstMap
             : ClusterMapCodec.decode(ByteString.copyFrom(stored.content()));
-    if (catalog != null
-        && !earlier.archiveId().isEmpty()
-        && plan.getShards(0).getSource() != Source.REPLICA) {
-      var unused = catalog.isClaimedBy(earlier.archiveId()); // rejects another cluster's schema
-    }
-    if (catalog != null
-        && earlier.archiveId().isEmpty()
-        && plan.getShards(0).getSource() == Source.BACKUP
-        && !catalog.archiveId().isEmpty()) {
-      throw new ArchiveException(
-          "the backup is from before the databases were enabled, and they contain later history; restore that with restore.fromDatabases, or name an empty postgres.schema and cassandra.keyspace");
+    if (catalog != null && plan.getShards(0).getSource() != Source.REPLICA) {
+      catalog.requireRestorable(earlier.archiveId(), !plan.getDrill());
     }
     int replicas = plan.getClusterId().isEmpty() ? firstMap.replicas() : earlier.replicas();
     ClusterMap map = RecoveryPlans.clusterMap(plan, layout, replicas).inheriting(earlier);

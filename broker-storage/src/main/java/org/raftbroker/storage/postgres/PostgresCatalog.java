@@ -170,6 +170,26 @@ public final class PostgresCatalog implements Catalog {
     }
   }
 
+  /**
+   * Fails unless a restored cluster may use this catalog. Blocks.
+   *
+   * @param archiveId the restored cluster's archive ID; empty if it had none
+   * @param takesOver false for a recovery drill
+   */
+  public void requireRestorable(String archiveId, boolean takesOver) {
+    if (archiveId.isEmpty() && !archiveId().isEmpty()) {
+      throw new ArchiveException(
+          "the backup is from before the databases were enabled, and they contain later history; restore that with restore.fromDatabases, or name an empty postgres.schema and cassandra.keyspace");
+    }
+    // Only the original's catalog can show that it has stopped, and fence it if it starts again.
+    if (!archiveId.isEmpty() && !isClaimedBy(archiveId) && takesOver) {
+      database.migrate(FeatureLevel.ISOLATION);
+      throw new ArchiveException(
+          "schema \"%s\" at %s is not the original cluster's, so that cluster may still use the keyspace; correct postgres.schema, or set restore.drill. If the original and its catalog are both lost, confirm that with: UPDATE %1$s.cluster SET archive_id = '%3$s'"
+              .formatted(config.schema(), config.url(), archiveId));
+    }
+  }
+
   /** Returns the tables for disaster recovery, which use this catalog's connections. */
   public RecoveryTables recoveryTables() {
     return new RecoveryTables(database);

@@ -47,6 +47,22 @@ final class PostgresCatalogTest {
     catalog.close();
   }
 
+  /**
+   * A restore with a new schema shared the keyspace of the running original, and purged its rows.
+   */
+  @Test
+  void aRestoreNeedsTheOriginalCatalogUnlessItIsADrill() {
+    catalog.requireRestorable("original", false);
+    assertThatThrownBy(() -> catalog.requireRestorable("original", true))
+        .hasMessageEndingWith("SET archive_id = 'original'");
+
+    catalog.claim("original");
+
+    catalog.requireRestorable("original", true);
+    assertThatThrownBy(() -> catalog.requireRestorable("", true))
+        .hasMessageContaining("before the databases were enabled");
+  }
+
   @Test
   void belongsToTheFirstArchiveThatClaimsIt() {
     assertThat(catalog.isClaimedBy("ours")).isFalse();
