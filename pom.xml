@@ -83,7 +83,7 @@
     <prometheus.version>1.7.0</prometheus.version>
     <protobuf.oldest.version>3.25.9</protobuf.oldest.version>
     <protobuf.version>4.36.2</protobuf.version>
-    <!-- We override its internals: read docs/ratis.md before you change it. -->
+    <!-- We override its internals: read docs/design/ratis.md before you change it. -->
     <ratis.version>3.3.0</ratis.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <slf4j.version>2.0.20</slf4j.version>

@@ -18,7 +18,7 @@ import yaml
 kubernetes_validate.utils.schema_contents = functools.cache(kubernetes_validate.utils.schema_contents)
 
 ROOT = Path(__file__).resolve().parent.parent
-MANUAL = (ROOT / "docs" / "kubernetes.md").read_text()
+MANUAL = (ROOT / "docs" / "operations" / "kubernetes.md").read_text()
 
 # The compiled broker.proto, which Envoy reads; the build creates it.
 CONTRACT = ROOT / "proto" / "target" / "raftbroker.protoset"
@@ -32,7 +32,7 @@ SETTINGS = "raftbroker.org/broker.yaml"
 # The number of nodes in cluster.members.
 FOUNDERS = 3
 
-# A node ends itself this long after shutdown.timeout (docs/operations.md).
+# A node ends itself this long after shutdown.timeout (docs/operations/cluster.md).
 LAST_SECONDS = 10
 
 # Calls that a node allows on a connection in addition to the streams (LimitsConfig).
@@ -203,7 +203,7 @@ def references(manifests):
             yield f"there is no {kind} {name}"
     for secret in secrets:
         if not re.search(f"secret (generic )?{secret} ", MANUAL):
-            yield f"docs/kubernetes.md does not say how to create the Secret {secret}"
+            yield f"docs/operations/kubernetes.md does not say how to create the Secret {secret}"
     for obj in manifests.of("Secret"):
         yield f"{of_object(obj)} must not be in deploy/; operators create Secrets"
     if len({o["metadata"]["namespace"] for o in manifests.objects}) != 1:
@@ -282,19 +282,19 @@ def paths(manifests):
 
 
 def permissions(manifests):
-    """The role is the same as in docs/operations.md."""
+    """The role is the same as in docs/operations/cluster.md."""
     shown = [
         document
-        for block in re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "operations.md").read_text(), re.DOTALL)
+        for block in re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "operations" / "cluster.md").read_text(), re.DOTALL)
         for document in yaml.safe_load_all(block)
         if document.get("kind") == "Role"
     ]
     if len(shown) != 1:
-        yield f"docs/operations.md shows {len(shown)} roles"
+        yield f"docs/operations/cluster.md shows {len(shown)} roles"
         return
     role = manifests.one("Role")
     if (role["metadata"]["name"], role["rules"]) != (shown[0]["metadata"]["name"], shown[0]["rules"]):
-        yield f"the role is {role['rules']}, docs/operations.md has {shown[0]['rules']}"
+        yield f"the role is {role['rules']}, docs/operations/cluster.md has {shown[0]['rules']}"
     names = [name for rule in role["rules"] for name in rule.get("resourceNames", [])]
     if names != [manifests.stateful_set["metadata"]["name"]]:
         yield f"the role names the StatefulSets {names}"
@@ -539,7 +539,7 @@ def overlay(kustomization):
 
 
 def example(name):
-    """Returns a file that docs/kubernetes.md shows."""
+    """Returns a file that docs/operations/kubernetes.md shows."""
     return re.search(f"<!-- test: {name} -->\n```yaml\n(.*?)```", MANUAL, re.DOTALL)[1]
 
 

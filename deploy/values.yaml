@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to install and operate the chart.
+# docs/operations/kubernetes.md explains how to install and operate the chart.
 
 # The number of nodes, at least 3. Before you lower it by one, remove the highest node with "brokerctl cluster remove".
 replicas: 3
@@ -10,7 +10,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The settings of docs/configuration.md, as in broker.yaml, except addresses and directories. Give shutdown.timeout in seconds. A change
+# The settings of docs/reference/configuration.md, as in broker.yaml, except addresses and directories. Give shutdown.timeout in seconds. A change
 # restarts the nodes one by one. Put passwords into the Secret broker-secrets instead, as BROKER_ variables.
 settings:
   cluster:
@@ -48,7 +48,7 @@ oneMachine: false
 nodeSelector: {}
 tolerations: []
 
-# An Envoy beside each node accepts clients at port 8443, and adds limits, JSON and gRPC-web (docs/envoy.md). Without it, clients
+# An Envoy beside each node accepts clients at port 8443, and adds limits, JSON and gRPC-web (docs/operations/envoy.md). Without it, clients
 # connect to port 9091.
 envoy:
   enabled: true
@@ -69,7 +69,7 @@ external:
   # The networks from which clients may connect, such as [203.0.113.0/24]. Required if enabled, because the port also serves administration.
   sourceRanges: []
 
-# Regular backups (docs/backup.md). To restore one, install with settings.restore.from.
+# Regular backups (docs/operations/backup.md). To restore one, install with settings.restore.from.
 backup:
   # s3://BUCKET/PREFIX, with the AWS_ variables in the Secret broker-backup; or /backups, with a claim. Empty: no backups.
   target: ""

@@ -15,14 +15,14 @@
 #
 #   docker compose -f docker/compose.yaml exec n1 brokerctl --server n1:9091 cluster
 #
-# Through Envoy, with TLS and limits, clients reach all nodes at 127.0.0.1:8443 (docs/envoy.md). The first start creates a self-signed
+# Through Envoy, with TLS and limits, clients reach all nodes at 127.0.0.1:8443 (docs/operations/envoy.md). The first start creates a self-signed
 # certificate for Envoy. Clients must trust it; this command copies it to ca.crt:
 #
 #   docker compose -f docker/compose.yaml cp envoy-files:/etc/envoy-tls/tls.crt ca.crt
 #
-# Prometheus is at 127.0.0.1:9090; Grafana, with the dashboards, at 127.0.0.1:3000 (docs/monitoring.md).
+# Prometheus is at 127.0.0.1:9090; Grafana, with the dashboards, at 127.0.0.1:3000 (docs/operations/monitoring.md).
 #
-# The nodes are not secured: every user of this machine may do everything (docs/security.md).
+# The nodes are not secured: every user of this machine may do everything (docs/operations/security.md).
 # Only the containers can reach the databases. Cassandra requires no login.
 #
 # The nodes may use 2.3 GiB of memory, and all containers together 6.5 GiB. If this machine fails, everything fails: in production, run

@@ -18,7 +18,7 @@ type Error struct {
 	Node string
 	// Code is the gRPC status code.
 	Code codes.Code
-	// Reason is one of those in docs/errors.md, for example SUBJECT_INVALID; empty if no node gave one.
+	// Reason is one of those in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node gave one.
 	Reason string
 	// Message is for people; it may change between versions.
 	Message string

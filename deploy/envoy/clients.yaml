@@ -1,5 +1,5 @@
 # The port for clients, the same whether Envoy runs beside each node (sidecar.yaml) or in front of all nodes (front.yaml). Envoy watches
-# this file. docs/envoy.md explains it.
+# this file. docs/operations/envoy.md explains it.
 resources:
   - "@type": type.googleapis.com/envoy.config.listener.v3.Listener
     name: clients
@@ -109,7 +109,7 @@ resources:
                           - header_filter:
                               header: {name: x-envoy-original-path, present_match: true}
                     body: &advice
-                      inline_string: too many calls of this method by this client; try again after a second (docs/envoy.md)
+                      inline_string: too many calls of this method by this client; try again after a second (docs/operations/envoy.md)
                     headers_to_add:
                       - header: {key: retry-after, value: "1"}
                   # gRPC-web clients: without this, Envoy would convert 429 to UNAVAILABLE.
@@ -125,9 +125,9 @@ resources:
                       content_type: application/grpc
                     headers_to_add:
                       - header: {key: grpc-status, value: "8"}
-                      - header: {key: grpc-message, value: too many calls of this method by this client; try again after a second (docs/envoy.md)}
+                      - header: {key: grpc-message, value: too many calls of this method by this client; try again after a second (docs/operations/envoy.md)}
                       - &details
-                        header: {key: grpc-status-details-bin, value: "CAgSVnRvbyBtYW55IGNhbGxzIG9mIHRoaXMgbWV0aG9kIGJ5IHRoaXMgY2xpZW50OyB0cnkgYWdhaW4gYWZ0ZXIgYSBzZWNvbmQgKGRvY3MvZW52b3kubWQpGkYKKHR5cGUuZ29vZ2xlYXBpcy5jb20vZ29vZ2xlLnJwYy5FcnJvckluZm8SGgoMUkFURV9MSU1JVEVEEgpyYWZ0YnJva2VyGjAKKHR5cGUuZ29vZ2xlYXBpcy5jb20vZ29vZ2xlLnJwYy5SZXRyeUluZm8SBAoCCAE="}
+                        header: {key: grpc-status-details-bin, value: "CAgSYXRvbyBtYW55IGNhbGxzIG9mIHRoaXMgbWV0aG9kIGJ5IHRoaXMgY2xpZW50OyB0cnkgYWdhaW4gYWZ0ZXIgYSBzZWNvbmQgKGRvY3Mvb3BlcmF0aW9ucy9lbnZveS5tZCkaRgoodHlwZS5nb29nbGVhcGlzLmNvbS9nb29nbGUucnBjLkVycm9ySW5mbxIaCgxSQVRFX0xJTUlURUQSCnJhZnRicm9rZXIaMAoodHlwZS5nb29nbGVhcGlzLmNvbS9nb29nbGUucnBjLlJldHJ5SW5mbxIECgIIAQ=="}
                   - filter: {status_code_filter: *limited}
                     body: *advice
                     headers_to_add:

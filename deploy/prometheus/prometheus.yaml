@@ -2,7 +2,7 @@
 #
 #   prometheus --config.file=deploy/prometheus/prometheus.yaml --storage.tsdb.path=target/prometheus
 #
-# For other clusters, change the targets. See docs/monitoring.md.
+# For other clusters, change the targets. See docs/operations/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

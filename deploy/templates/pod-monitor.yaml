@@ -17,7 +17,7 @@ spec:
       path: /metrics
       interval: 15s
       scheme: https
-      # You create this Secret, with a key that may monitor (docs/kubernetes.md).
+      # You create this Secret, with a key that may monitor (docs/operations/kubernetes.md).
       authorization:
         credentials: {name: broker-metrics, key: token}
       tlsConfig:

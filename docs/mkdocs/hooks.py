@@ -13,12 +13,12 @@ from mkdocs.structure.files import File, InclusionLevel
 
 DOCS = Path(__file__).resolve().parent.parent
 ROOT = DOCS.parent
-DECISIONS = DOCS / "decisions"
+DECISIONS = DOCS / "design" / "decisions"
 
 # Directories that builds and tools create.
 GENERATED = {"target", "data", "dist", "node_modules", "__pycache__"}
 # Otherwise a search for an error finds short pages of the explanation first.
-SEARCH_FIRST = {"errors.md", "operations.md", "configuration.md"}
+SEARCH_FIRST = {"reference/errors.md", "operations/cluster.md", "reference/configuration.md"}
 IMAGES = {".png", ".svg"}
 CODE_OR_LINK = re.compile(r"(?ms)^ *```.*?^ *```|\]\((?![a-z]+:)(?P<path>[^)#\s]+)")
 UNSEARCHED = "---\nsearch: {exclude: true}\n---\n"

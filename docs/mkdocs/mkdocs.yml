@@ -41,37 +41,37 @@ markdown_extensions:
 # A path that begins with "repository/" is a file outside docs; see hooks.py.
 nav:
   - Home: index.md
-  - Tutorial: tutorial.md
+  - Tutorial: getting-started/tutorial.md
   - Guides:
       - Clients: repository/clients/README.md
       - Spring Boot: repository/clients/spring/README.md
-      - groups.md
+      - guides/groups.md
       - Installation: repository/deploy/distribution/README.md
-      - security.md
-      - operations.md
-      - Upgrade: upgrade.md
-      - databases.md
-      - backup.md
-      - disaster.md
-      - kubernetes.md
-      - monitoring.md
-      - tracing.md
-      - Console: console.md
-      - Envoy: envoy.md
+      - operations/security.md
+      - operations/cluster.md
+      - Upgrade: operations/upgrade.md
+      - operations/databases.md
+      - operations/backup.md
+      - operations/disaster-recovery.md
+      - operations/kubernetes.md
+      - operations/monitoring.md
+      - guides/tracing.md
+      - Console: guides/console.md
+      - Envoy: operations/envoy.md
   - Reference:
-      - api.md
-      - configuration.md
-      - errors.md
-      - limits.md
-      - compatibility.md
+      - reference/api.md
+      - reference/configuration.md
+      - reference/errors.md
+      - reference/limits.md
+      - reference/compatibility.md
       - repository/CHANGELOG.md
   - Explanation:
-      - concepts.md
-      - comparison.md
-      - performance.md
-      - scaling.md
+      - getting-started/concepts.md
+      - design/comparison.md
+      - design/performance.md
+      - operations/scaling.md
       - repository/ARCHITECTURE.md
-      - internals.md
-      - ratis.md
+      - design/internals.md
+      - design/ratis.md
       - Decisions: [] # hooks.py lists them
       - repository/CONTRIBUTING.md

@@ -1,4 +1,4 @@
-"""What an operator does with a cluster, with the commands of docs/kubernetes.md. "run" starts this beside a Kubernetes."""
+"""What an operator does with a cluster, with the commands of docs/operations/kubernetes.md. "run" starts this beside a Kubernetes."""
 
 import json
 import os
@@ -27,7 +27,7 @@ PATIENCE_SECONDS = 420
 ARCHIVE_BACKLOG = r"(?m)^broker_archive_backlog_messages\S* [1-9]"
 
 # The blocks of the page that follow a comment <!-- test: NAME -->.
-PAGE = dict(re.findall(r"<!-- test: (.+?) -->\n```\w+\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.DOTALL))
+PAGE = dict(re.findall(r"<!-- test: (.+?) -->\n```\w+\n(.*?)```", (ROOT / "docs/operations/kubernetes.md").read_text(), re.DOTALL))
 
 
 class Failure(Exception):

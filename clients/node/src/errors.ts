@@ -5,7 +5,7 @@ import type { Status } from "./contract/google/rpc/status_pb.js";
 /** A failed call: a node refused it, or no node answered in time. */
 export class BrokerError extends Error {
   override readonly name = "BrokerError";
-  /** One of the reasons in docs/errors.md, for example SUBJECT_INVALID; empty if no node gave one. */
+  /** One of the reasons in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node gave one. */
   readonly reason: string;
   /** Details of the reason. For IDEMPOTENCY_KEY_REUSED, "id" is the id of the message that was published with the key. */
   readonly metadata: Readonly<Record<string, string>>;

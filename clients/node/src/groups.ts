@@ -13,7 +13,7 @@ import {
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** The subjects of a group, its lease and its retries, as docs/api.md defines them. An absent setting has its default. */
+/** The subjects of a group, its lease and its retries, as docs/reference/api.md defines them. An absent setting has its default. */
 export type GroupSettings = MessageInitShape<typeof GroupSettingsSchema>;
 
 /** Where a group starts: with the earliest messages, those published from now on, or those accepted at or after a time. */

@@ -8,7 +8,7 @@ import {
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** What the subjects of a pattern keep, as docs/api.md defines it. */
+/** What the subjects of a pattern keep, as docs/reference/api.md defines it. */
 export type RetentionPolicy = MessageInitShape<typeof RetentionPolicySchema>;
 
 /** Administers retention policies. */

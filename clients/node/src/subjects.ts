@@ -3,7 +3,7 @@ import { Admin, type SubjectDescription } from "./contract/admin_pb.js";
 import type { Nodes } from "./nodes.js";
 import type { CallOptions } from "./options.js";
 
-/** The limits of a subject, as docs/api.md defines them. An absent one keeps its value; 0 removes a limit. */
+/** The limits of a subject, as docs/reference/api.md defines them. An absent one keeps its value; 0 removes a limit. */
 export interface SubjectSettings {
   readonly defaultExpirationSeconds?: number;
   readonly maxAgeSeconds?: number;

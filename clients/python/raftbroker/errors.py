@@ -27,7 +27,7 @@ class BrokerError(Exception):
     code: grpc.StatusCode
     """The gRPC status code."""
     reason: str
-    """One of the reasons in docs/errors.md, for example SUBJECT_INVALID; empty if no node gave one."""
+    """One of the reasons in docs/reference/errors.md, for example SUBJECT_INVALID; empty if no node gave one."""
     message: str
     """For people; it may change between versions."""
     metadata: Mapping[str, str]

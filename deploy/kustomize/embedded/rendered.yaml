@@ -62,7 +62,7 @@ spec:
               keys: https://kubernetes.default.svc/openid/v1/jwks
               name: kubernetes
               tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-        checksum/envoy: 9de3b36aff820d720f7c0965dbb29f3e49f118eb484a0382d8bad4bfe0d698bb
+        checksum/envoy: 790e2403de936aaa8989fc7aed44afb53d2d04c97d6b40b0c9f2e7d6980d8f84
     spec:
       serviceAccountName: broker
       automountServiceAccountToken: true

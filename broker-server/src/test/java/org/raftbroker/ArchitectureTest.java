@@ -24,7 +24,7 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * The direction of dependencies. One rule for each package lists the packages that it may know, and
- * refuses all others. A new package needs a new rule. docs/internals.md has the same list; {@link
+ * refuses all others. A new package needs a new rule. docs/design/internals.md has the same list; {@link
  * ArchitectureRulesTest} shows that each rule can fail.
  */
 @AnalyzeClasses(packages = "org.raftbroker", importOptions = ArchitectureTest.WithoutTests.class)

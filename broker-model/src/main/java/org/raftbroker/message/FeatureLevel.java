@@ -6,7 +6,7 @@ package org.raftbroker.message;
  * cluster's level allows, so an older program can read it until the level rises.
  *
  * <p>Each change of what replicas write needs a new level, including a corrected rule. See
- * docs/compatibility.md.
+ * docs/reference/compatibility.md.
  */
 public final class FeatureLevel {
   /** The level of release 1.0, and of an empty log. */

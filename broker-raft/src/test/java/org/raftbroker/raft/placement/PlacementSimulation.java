@@ -12,7 +12,7 @@ import org.raftbroker.raft.placement.ClusterMember.State;
 
 /**
  * Simulates placement in clusters that are too large for one machine, including a member that joins
- * and one that leaves. {@link #main} prints the figures of docs/scaling.md.
+ * and one that leaves. {@link #main} prints the figures of docs/operations/scaling.md.
  */
 final class PlacementSimulation {
   private static final int REPLICAS = 3;

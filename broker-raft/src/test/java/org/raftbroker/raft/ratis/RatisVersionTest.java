@@ -22,9 +22,9 @@ class RatisVersionTest {
     }
     String version = pom.getProperty("version");
 
-    assertThat(Files.readString(Path.of("../docs/ratis.md")))
+    assertThat(Files.readString(Path.of("../docs/design/ratis.md")))
         .withFailMessage(
-            "Ratis is now %s, and we override its internals; follow \"To upgrade\" in docs/ratis.md",
+            "Ratis is now %s, and we override its internals; follow \"To upgrade\" in docs/design/ratis.md",
             version)
         .contains("**" + version + "**");
   }

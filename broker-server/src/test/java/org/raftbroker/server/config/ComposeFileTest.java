@@ -130,7 +130,7 @@ class ComposeFileTest {
   private static NodeConfig documentedConfig(Path directory) throws IOException {
     Matcher example =
         Pattern.compile("### A node by hand\n+```yaml\n(.*?)```", Pattern.DOTALL)
-            .matcher(Files.readString(REPOSITORY.resolve("docs/configuration.md")));
+            .matcher(Files.readString(REPOSITORY.resolve("docs/reference/configuration.md")));
     assertThat(example.find()).isTrue();
     return NodeConfig.load(
         Files.writeString(directory.resolve("broker.yaml"), example.group(1)), Map.of());

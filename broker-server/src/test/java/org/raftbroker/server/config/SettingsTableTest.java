@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * {@code docs/configuration.md} must list every key that a node reads, in the order of {@code
+ * {@code docs/reference/configuration.md} must list every key that a node reads, in the order of {@code
  * --show-config}.
  */
 class SettingsTableTest {
@@ -31,7 +31,7 @@ class SettingsTableTest {
 
     List<String> rows = new ArrayList<>();
     List<String> documented = new ArrayList<>();
-    for (String line : Files.readAllLines(Path.of("../docs/configuration.md"))) {
+    for (String line : Files.readAllLines(Path.of("../docs/reference/configuration.md"))) {
       Matcher row = ROW.matcher(line);
       if (row.matches()) {
         rows.add(row.group(1));

@@ -15,14 +15,14 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/** {@code docs/errors.md} must list the codes that {@link ErrorStatus} sends. */
+/** {@code docs/reference/errors.md} must list the codes that {@link ErrorStatus} sends. */
 class ErrorsPageTest {
   private static final Pattern ROW = Pattern.compile("\\| `([A-Z_]+)` \\| `([A-Z_]+)` \\|.*");
 
   @Test
   void namesEveryReasonWithTheCodeThatClientsGet() throws IOException {
     Map<String, String> codeByReason = new TreeMap<>();
-    for (String line : Files.readAllLines(Path.of("../docs/errors.md"))) {
+    for (String line : Files.readAllLines(Path.of("../docs/reference/errors.md"))) {
       Matcher row = ROW.matcher(line);
       if (row.matches()) {
         assertThat(codeByReason.put(row.group(1), row.group(2))).as(line).isNull();

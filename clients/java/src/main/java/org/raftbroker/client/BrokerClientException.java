@@ -87,7 +87,7 @@ public final class BrokerClientException extends RuntimeException {
     return code;
   }
 
-  /** Returns the reason as listed in {@code docs/errors.md}; empty if no node gave one. */
+  /** Returns the reason as listed in {@code docs/reference/errors.md}; empty if no node gave one. */
   public String reason() {
     return reason;
   }

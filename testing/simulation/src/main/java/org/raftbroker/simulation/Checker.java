@@ -38,7 +38,7 @@ import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges;
 
 /**
- * Judges what leaders send and what clients see against the promises of docs/groups.md. It learns
+ * Judges what leaders send and what clients see against the promises of docs/guides/groups.md. It learns
  * messages and dead letters from the log, but never reads the engine's cursors.
  */
 final class Checker {

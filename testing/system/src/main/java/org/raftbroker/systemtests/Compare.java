@@ -31,11 +31,12 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     description = {
       "Measures RaftBroker and other brokers in turns on this machine, and writes"
-          + " docs/performance.md, its charts, and performance.jsonl.",
+          + " docs/design/performance.md, its charts, and performance.jsonl.",
       "A turn takes nine minutes and about 15 GB of disk."
     })
 public final class Compare implements Callable<Integer> {
-  private static final Path DOCS = ServerProgram.launcher().resolveSibling("../docs").normalize();
+  private static final Path DOCS =
+      ServerProgram.launcher().resolveSibling("../docs/design").normalize();
   private static final Path PAGE = DOCS.resolve("performance.md");
   private static final Path CHART = DOCS.resolve("performance.svg");
   private static final Path LATENCY_CHART = DOCS.resolve("latency.svg");

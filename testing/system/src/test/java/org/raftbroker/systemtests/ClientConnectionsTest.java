@@ -48,7 +48,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 class ClientConnectionsTest {
   private static final List<String> LANGUAGES = List.of("java", "go", "python", "node");
 
-  /** The promise of docs/envoy.md. It is also shorter than keepalive needs. */
+  /** The promise of docs/operations/envoy.md. It is also shorter than keepalive needs. */
   private static final Duration FAILOVER = Duration.ofSeconds(10);
 
   private static final int FOUR_MBITS = 500_000;

@@ -42,7 +42,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 
 /**
  * The console in a real Chromium, with a real cluster. Screenshots are in {@code target/console};
- * {@code docs/console.md} shows some of them.
+ * {@code docs/guides/console.md} shows some of them.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("system")

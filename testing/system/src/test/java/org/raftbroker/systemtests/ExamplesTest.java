@@ -20,7 +20,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @ResourceLock(FixedPorts.LOCK)
 class ExamplesTest {
   /** These pages share the tutorial's first node, so each needs its own subjects and groups. */
-  private static final List<String> GUIDES = List.of("groups.md", "operations.md", "console.md");
+  private static final List<String> GUIDES = List.of("guides/groups.md", "operations/cluster.md", "guides/console.md");
 
   private static final String NODE = "bin/broker-server --dev";
   private static final String CLUSTER = "## Kill a node of a cluster";
@@ -39,7 +39,7 @@ class ExamplesTest {
   @Test
   void theExamplesForOneNodePrintWhatThePagesShow() throws Exception {
     Program.requireOrSkip("apt-get install curl", "curl");
-    String tutorial = page("tutorial.md");
+    String tutorial = page("getting-started/tutorial.md");
     assertThat(Example.code("sh", tutorial)).contains(NODE);
     Files.writeString(directory.resolve("Mailer.java"), Example.code("java", tutorial));
 
@@ -57,7 +57,7 @@ class ExamplesTest {
 
   @Test
   void theClusterOfTheTutorialSurvivesAKilledNode() throws Exception {
-    String tutorial = page("tutorial.md");
+    String tutorial = page("getting-started/tutorial.md");
 
     try {
       check(tutorial.substring(tutorial.indexOf(CLUSTER)));

@@ -46,7 +46,7 @@ public final class Retry {
    * Returns the code of a failed call. gRPC for Java reports {@code UNKNOWN} if the connection
    * breaks just as the call starts (<a
    * href="https://github.com/grpc/grpc-java/issues/10120">grpc-java 10120</a>), and {@code
-   * INTERNAL} if a proxy resets the stream because it has lost its node (docs/envoy.md).
+   * INTERNAL} if a proxy resets the stream because it has lost its node (docs/operations/envoy.md).
    */
   public static Status.Code code(Status status) {
     boolean isReset =

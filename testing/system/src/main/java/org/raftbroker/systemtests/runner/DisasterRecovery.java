@@ -39,7 +39,7 @@ import org.raftbroker.systemtests.original.FetchRequest;
 import org.raftbroker.systemtests.original.PublishRequest;
 
 /**
- * Causes a disaster, and recovers with the commands of docs/disaster.md. Afterwards, a client of
+ * Causes a disaster, and recovers with the commands of docs/operations/disaster-recovery.md. Afterwards, a client of
  * the original int32 contract must publish and fetch, a worker must resume, and no ID may have two
  * bodies.
  */

@@ -55,19 +55,19 @@ class MonitoringFilesTest {
   @ParameterizedTest
   @MethodSource("alerts")
   void theTableExplainsEachAlert(Rule alert) throws IOException {
-    assertThat(Files.readAllLines(ROOT.resolve("docs/monitoring.md")))
+    assertThat(Files.readAllLines(ROOT.resolve("docs/operations/monitoring.md")))
         .filteredOn(line -> line.startsWith("| `" + alert.name() + "` |"))
         .singleElement()
         .asString()
         .contains("| " + alert.severity() + " |")
-        .contains("](" + alert.runbook().replace("docs/", "") + ")");
+        .contains("](" + alert.runbook().replace("docs/operations/", "") + ")");
   }
 
   @Test
   void theTableHasNoOtherAlerts() throws IOException {
     Matcher matcher =
         Pattern.compile("`(RaftBroker[A-Za-z0-9]+)`")
-            .matcher(Files.readString(ROOT.resolve("docs/monitoring.md")));
+            .matcher(Files.readString(ROOT.resolve("docs/operations/monitoring.md")));
     Set<String> explained =
         matcher.results().map(found -> found.group(1)).collect(Collectors.toSet());
 
