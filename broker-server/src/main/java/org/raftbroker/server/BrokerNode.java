@@ -525,7 +525,9 @@ public final class BrokerNode {
       servedNothingNanos = System.nanoTime();
     }
     // A shard without a quorum fails only its own subjects, and no other node serves them either.
+    // Beside nodes of another cluster, however, this node may have been replaced by a recovery.
     if (!servesAnyShard
+        || !own.foreignNodes().isEmpty()
         || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {
       reasons.addAll(ofLeaderlessShards);
       ofLeaderlessShards.clear();
@@ -540,9 +542,9 @@ public final class BrokerNode {
     }
     // Full disks leave a node ready, so that workers, readers and purges still reach it.
     for (ReplicatedShard shard : ratis.shards().all()) {
-      BrokerException full = shard.diskFull();
-      if (full != null) {
-        reasons.add("shard " + shard.number() + " refuses publishes: " + full.getMessage());
+      BrokerException error = shard.publishError();
+      if (error != null) {
+        reasons.add("shard " + shard.number() + " refuses publishes: " + error.getMessage());
       }
     }
     if (sharedStorage != null) {

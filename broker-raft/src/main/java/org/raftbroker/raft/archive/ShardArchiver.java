@@ -11,9 +11,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
+import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.message.HashRange;
 import org.raftbroker.message.MessageFrame;
+import org.raftbroker.message.Reason;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
@@ -32,6 +34,7 @@ import org.raftbroker.storage.Changes.ReservedRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
+import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,6 +88,7 @@ final class ShardArchiver {
   private long nextCatalogCheckNanos;
   private long nextRemovalNanos;
   private boolean protectsBackups;
+  private boolean isTakenOver;
 
   // The subject after which removals continue, because busy subjects are always due.
   private @Nullable SubjectState removalCursor;
@@ -130,10 +134,27 @@ final class ShardArchiver {
     if (state.archivedIndex() < 0 && !isTiered() && shard.isRaisingTo(FeatureLevel.ISOLATION)) {
       return StepResult.IDLE; // a new cluster is about to get the rules that keep local copies
     }
-    checkCatalog(state);
+    try {
+      checkCatalog(state);
+    } catch (TakeoverException e) {
+      isTakenOver = true;
+      shard.fence(new BrokerException(Reason.ARCHIVE_NOT_OPEN, String.valueOf(e.getMessage())));
+      throw e;
+    }
+    isTakenOver = false;
+    shard.fence(null);
     boolean settled = settle(state);
     StepResult moved = settled ? StepResult.MORE : write(state.archivedIndex());
     return remove() ? StepResult.MORE : moved;
+  }
+
+  /** Returns whether the catalog has recently confirmed that this cluster owns the shard. */
+  boolean isOwner() {
+    return context.nanoTime() - nextCatalogCheckNanos < 0;
+  }
+
+  boolean isTakenOver() {
+    return isTakenOver;
   }
 
   private StepResult open() throws InterruptedException {
@@ -167,6 +188,7 @@ final class ShardArchiver {
         range,
         state,
         context.nowMillis(),
+        recoveryPointMillis(state.archivedIndex()),
         new CatalogPages(reader),
         this::isForgotten)) {
       log.atInfo()
@@ -405,7 +427,22 @@ final class ShardArchiver {
         subjects,
         reserved,
         reader.archive().backlogMessages() - step.messages,
-        context.nowMillis());
+        context.nowMillis(),
+        recoveryPointMillis(step.upToIndex));
+  }
+
+  /** Returns the log time just before the oldest message that follows a log index. */
+  private long recoveryPointMillis(long archivedIndex) {
+    long lastTimeMillis = reader.lastTimeMillis(); // first, because the backlog grows meanwhile
+    return reader.backlog(archivedIndex, config.maxStepMessages(), config.maxStepBytes()).stream()
+        .filter(run -> run.messages() > 0 && range.contains(run.subject()))
+        .flatMap(
+            run ->
+                reader.stored(run.subject(), run.fromId(), 1).stream()
+                    .filter(message -> message.id() <= run.toId()))
+        .mapToLong(message -> MessageFrame.publishedAtMillis(message.frame()) - 1)
+        .findFirst()
+        .orElse(lastTimeMillis);
   }
 
   /** Returns a subject as it is after these runs were archived. */

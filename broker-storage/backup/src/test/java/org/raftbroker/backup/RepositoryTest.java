@@ -292,6 +292,33 @@ final class RepositoryTest {
   }
 
   @Test
+  void aClusterCannotAddBackupsAfterThoseOfItsSuccessor() throws IOException {
+    Manifest original = manifest().toBuilder().setClusterId("original").build();
+    Manifest restored = original.toBuilder().setClusterId("restored").build();
+    int second = 0;
+    for (Manifest manifest : List.of(original, restored, restored)) {
+      second++;
+      var unused = repository.begin(at(second), manifest);
+      repository.put(at(second), new Segment(0, at(second)), LogSegment.getDefaultInstance());
+      repository.finish(at(second), manifest);
+    }
+
+    assertThatThrownBy(() -> repository.begin(at(9), original))
+        .hasMessageContaining("newer backups of cluster restored");
+  }
+
+  @Test
+  void aBackupWithAMissingFileIsIncomplete() throws IOException {
+    finished(10, 10, "a", "b");
+    repository.requireComplete(repository.backup(at(10)), at(10));
+
+    Files.delete(directory.resolve("files/b.0"));
+
+    assertThatThrownBy(() -> repository.requireComplete(repository.backup(at(10)), at(10)))
+        .hasMessageContaining("files/b.0 is missing");
+  }
+
+  @Test
   void aLargeFileHasSeveralParts() {
     StoredFile file = StoredFile.newBuilder().setTag("a").setBytes((8 << 20) + 1).build();
 
