@@ -282,19 +282,19 @@ def paths(manifests):
 
 
 def permissions(manifests):
-    """The role is the same as in docs/operations/cluster.md."""
+    """The role is the same as in docs/operations/membership.md."""
     shown = [
         document
-        for block in re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "operations" / "cluster.md").read_text(), re.DOTALL)
+        for block in re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "operations" / "membership.md").read_text(), re.DOTALL)
         for document in yaml.safe_load_all(block)
         if document.get("kind") == "Role"
     ]
     if len(shown) != 1:
-        yield f"docs/operations/cluster.md shows {len(shown)} roles"
+        yield f"docs/operations/membership.md shows {len(shown)} roles"
         return
     role = manifests.one("Role")
     if (role["metadata"]["name"], role["rules"]) != (shown[0]["metadata"]["name"], shown[0]["rules"]):
-        yield f"the role is {role['rules']}, docs/operations/cluster.md has {shown[0]['rules']}"
+        yield f"the role is {role['rules']}, docs/operations/membership.md has {shown[0]['rules']}"
     names = [name for rule in role["rules"] for name in rule.get("resourceNames", [])]
     if names != [manifests.stateful_set["metadata"]["name"]]:
         yield f"the role names the StatefulSets {names}"

@@ -3,7 +3,7 @@
 #   docker build -f docker/Dockerfile -t raftbroker .
 #   docker run --rm -p 127.0.0.1:9091:9091 -p 127.0.0.1:9391:9391 raftbroker --dev
 #
-# docs/operations/cluster.md describes what a container needs.
+# docs/getting-started/installation.md describes what a container needs.
 
 FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
 WORKDIR /src

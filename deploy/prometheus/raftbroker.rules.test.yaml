@@ -231,7 +231,7 @@ tests:
             exp_annotations:
               summary: Prometheus scrapes no RaftBroker node
               description: "No target has a job whose name begins with \"raftbroker\". None of the other alerts can fire."
-              runbook: "docs/operations/cluster.md#a-node-is-not-watched"
+              runbook: "docs/operations/runbooks/nodes.md#missing-scrape-targets"
   - name: "RaftBrokerNotScraped: does not fire for a target that does not answer"
     interval: 1m
     input_series:
@@ -254,7 +254,7 @@ tests:
             exp_annotations:
               summary: "RaftBroker node n2:1 is down"
               description: "n2:1 of raftbroker does not answer at /metrics. If its process has ended, its shards cannot lose another replica."
-              runbook: "docs/operations/cluster.md#a-node-is-down"
+              runbook: "docs/operations/runbooks/nodes.md#node-down"
   - name: "RaftBrokerNodeDown: restarted"
     interval: 1m
     input_series:
@@ -276,7 +276,7 @@ tests:
             exp_annotations:
               summary: "RaftBroker node n1:1 restarts repeatedly"
               description: It was started 3 times within an hour.
-              runbook: "docs/operations/cluster.md#a-node-starts-again-and-again"
+              runbook: "docs/operations/runbooks/nodes.md#crash-loop"
   - name: "RaftBrokerNodeRestarts: a rolling restart"
     interval: 1m
     input_series:
@@ -300,7 +300,7 @@ tests:
             exp_annotations:
               summary: Members of raftbroker have failed
               description: "A node reports 1 failed members. They were killed, or the node cannot reach them."
-              runbook: "docs/operations/cluster.md#a-node-is-down"
+              runbook: "docs/operations/runbooks/nodes.md#node-down"
   - name: "RaftBrokerMemberFailed: back after three minutes; another member was stopped"
     interval: 1m
     input_series:
@@ -325,7 +325,7 @@ tests:
             exp_annotations:
               summary: Members of raftbroker are not scraped
               description: "A node reports 3 members that are up, but Prometheus has fewer targets."
-              runbook: "docs/operations/cluster.md#a-node-is-not-watched"
+              runbook: "docs/operations/runbooks/nodes.md#missing-scrape-targets"
   - name: "RaftBrokerTargetsMissing: as many targets as members, one of them down"
     interval: 1m
     input_series:
@@ -350,7 +350,7 @@ tests:
             exp_annotations:
               summary: "The clock of n1:1 is wrong"
               description: "It differs by -1h 0m 0s from the cluster time, which the node uses instead."
-              runbook: "docs/operations/cluster.md#a-clock-is-wrong"
+              runbook: "docs/operations/runbooks/nodes.md#clock-skew"
       - {alertname: RaftBrokerClockWrong, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerTaskFailing: fires while the condition lasts"
     interval: 1m
@@ -365,7 +365,7 @@ tests:
             exp_annotations:
               summary: "Background task removal is failing or stuck on n1:1"
               description: "Run brokerctl cluster to see the shard and the last error."
-              runbook: "docs/operations/cluster.md#a-background-task-is-failing"
+              runbook: "docs/operations/runbooks/nodes.md#background-task-failing"
       - {alertname: RaftBrokerTaskFailing, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerClusterIdsDiffer: fires while the condition lasts"
     interval: 1m
@@ -380,7 +380,7 @@ tests:
             exp_annotations:
               summary: "Nodes with another cluster ID are contacting n1:1"
               description: "Two clusters share one name, and may assign the same message IDs."
-              runbook: "docs/operations/cluster.md#cluster-ids-differ"
+              runbook: "docs/operations/runbooks/nodes.md#cluster-id-mismatch"
       - {alertname: RaftBrokerClusterIdsDiffer, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerArchiveLostMessages: fires while the condition lasts"
     interval: 1m
@@ -427,7 +427,7 @@ tests:
             exp_annotations:
               summary: "Most clocks of raftbroker have jumped forward"
               description: "Unless they are corrected within 15 minutes of the jump, the cluster adopts their time, and messages expire accordingly."
-              runbook: "docs/operations/cluster.md#a-clock-is-wrong"
+              runbook: "docs/operations/runbooks/nodes.md#clock-skew"
       - {alertname: RaftBrokerClocksJumped, eval_time: 20m, exp_alerts: []}
   - name: "RaftBrokerCertificateExpiring: until it is renewed"
     interval: 1m
@@ -441,7 +441,7 @@ tests:
             exp_annotations:
               summary: "The certificate of n1:1 expires within a week"
               description: "Afterwards, neither clients nor other nodes can connect to it."
-              runbook: "docs/operations/cluster.md#a-certificate-expires"
+              runbook: "docs/operations/runbooks/nodes.md#certificate-expiring"
       - {alertname: RaftBrokerCertificateExpiring, eval_time: 15m, exp_alerts: []}
   - name: "RaftBrokerNoBackup: after a day without a first backup"
     interval: 1m
@@ -456,7 +456,7 @@ tests:
             exp_annotations:
               summary: No backup of raftbroker has ever succeeded
               description: A mistaken purge cannot be undone.
-              runbook: docs/operations/cluster.md#the-backup-is-old
+              runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
       - {alertname: RaftBrokerNoBackup, eval_time: 27h, exp_alerts: []}
   - name: "RaftBrokerInt32IdsRunningOut: after the first warning"
     interval: 1m
@@ -471,7 +471,7 @@ tests:
             exp_annotations:
               summary: A subject of raftbroker has used three quarters of the int32 IDs
               description: Clients of the original contract receive wrong IDs beyond 2,147,483,647.
-              runbook: docs/operations/cluster.md#int32-ids-are-running-out
+              runbook: docs/operations/runbooks/requests.md#int32-id-exhaustion
   - name: "RaftBrokerRetentionPaused: after an hour"
     interval: 1m
     input_series:
@@ -485,7 +485,7 @@ tests:
             exp_annotations:
               summary: Retention of raftbroker is still paused after a recovery
               description: No messages are removed, so the disks fill up.
-              runbook: docs/operations/cluster.md#retention-is-paused
+              runbook: docs/operations/runbooks/storage.md#retention-paused
   - name: "RaftBrokerBackupOld: until the next backup, and not without any"
     interval: 1m
     input_series:
@@ -500,7 +500,7 @@ tests:
             exp_annotations:
               summary: "The latest backup of raftbroker is older than a day"
               description: "The loss of all disks would lose everything since then."
-              runbook: "docs/operations/cluster.md#the-backup-is-old"
+              runbook: "docs/operations/runbooks/storage.md#backup-missing-or-stale"
       - {alertname: RaftBrokerBackupOld, eval_time: 27h, exp_alerts: []}
   - name: "RaftBrokerVersionSkew: two versions for hours"
     interval: 1m
@@ -516,7 +516,7 @@ tests:
             exp_annotations:
               summary: Nodes of raftbroker run different versions
               description: "The nodes run 2 versions. This is normal only during an upgrade."
-              runbook: "docs/operations/cluster.md#nodes-run-different-versions"
+              runbook: "docs/operations/runbooks/nodes.md#version-skew"
   - name: "RaftBrokerVersionSkew: an upgrade, one node after the other, and nodes with another Java"
     interval: 1m
     input_series:
@@ -544,7 +544,7 @@ tests:
             exp_annotations:
               summary: Shard 0 of raftbroker has no leader
               description: "No replica knows a leader. Publishes to the shard wait, then fail with NO_QUORUM."
-              runbook: "docs/operations/cluster.md#a-shard-has-no-leader"
+              runbook: "docs/operations/runbooks/replication.md#shard-has-no-leader"
   - name: "RaftBrokerShardWithoutLeader: one replica knows the leader; an election"
     interval: 1m
     input_series:
@@ -570,7 +570,7 @@ tests:
             exp_annotations:
               summary: "Node n1:1 does not know the leader of shard 0"
               description: "Other nodes know it. This node cannot reach the leader or was not informed. Its publishes to the shard wait."
-              runbook: "docs/operations/cluster.md#a-shard-has-no-leader"
+              runbook: "docs/operations/runbooks/replication.md#shard-has-no-leader"
   - name: "RaftBrokerLeaderUnknown: no node knows the leader, or the replica is out of service; other alerts fire then"
     interval: 1m
     input_series:
@@ -596,7 +596,7 @@ tests:
             exp_annotations:
               summary: "The replica of shard 0 on n1:1 is out of service"
               description: "/readyz of the node shows the reason. Until the replica is back, the shard cannot lose another one."
-              runbook: "docs/operations/cluster.md#a-replica-is-out-of-service"
+              runbook: "docs/operations/runbooks/replication.md#replica-out-of-service"
   - name: "RaftBrokerReplicaOutOfService: recovers automatically"
     interval: 1m
     input_series:
@@ -619,7 +619,7 @@ tests:
             exp_annotations:
               summary: "The replica of shard 0 on n2:1 lags"
               description: "It is more than a minute behind and lacks 840 log entries."
-              runbook: "docs/operations/cluster.md#a-replica-lags"
+              runbook: "docs/operations/runbooks/replication.md#replica-lag"
   - name: "RaftBrokerReplicaLags: half a minute behind; a new replica that catches up in five minutes; out of service"
     interval: 1m
     input_series:
@@ -646,7 +646,7 @@ tests:
             exp_annotations:
               summary: Shard 0 of raftbroker elects leaders too often
               description: Its term has risen by 15 within 15 minutes. Publishes wait during each election.
-              runbook: "docs/operations/cluster.md#elections-do-not-end"
+              runbook: "docs/operations/runbooks/replication.md#frequent-leader-elections"
   - name: "RaftBrokerElectionsTooOften: a rolling restart; a new replica"
     interval: 1m
     input_series:
@@ -672,7 +672,7 @@ tests:
             exp_annotations:
               summary: One node of raftbroker leads more shards than another
               description: "It leads 2 more. The nodes should spread leaders automatically, but have not done so for half an hour."
-              runbook: "docs/operations/cluster.md#leaders-are-not-spread"
+              runbook: "docs/operations/runbooks/replication.md#leader-imbalance"
   - name: "RaftBrokerLeadersUnbalanced: spread again after a restart; three shards on two nodes"
     interval: 1m
     input_series:
@@ -700,7 +700,7 @@ tests:
             exp_annotations:
               summary: "The leader of shard 1 of raftbroker is near its limit"
               description: "Its log entries have grown to half of their largest size or more. With more load, publishes will queue."
-              runbook: "docs/operations/cluster.md#a-leader-is-near-its-limit"
+              runbook: "docs/operations/runbooks/performance.md#leader-overloaded"
   - name: "RaftBrokerLeaderBusy: two shards that are busy for 40 % of the time; a burst of five minutes"
     interval: 1m
     input_series:
@@ -729,7 +729,7 @@ tests:
             exp_annotations:
               summary: Publishing to raftbroker is slow
               description: One of a hundred publishes takes longer than 995ms.
-              runbook: "docs/operations/cluster.md#publishing-is-slow"
+              runbook: "docs/operations/runbooks/performance.md#high-publish-latency"
   - name: "RaftBrokerPublishSlow: fast publishes; a single slow one in a cluster with few publishes"
     interval: 1m
     input_series:
@@ -762,7 +762,7 @@ tests:
             exp_annotations:
               summary: Publishing to raftbroker is very slow
               description: One of a hundred publishes takes longer than 4.96s, and clients time out.
-              runbook: "docs/operations/cluster.md#publishing-is-slow"
+              runbook: "docs/operations/runbooks/performance.md#high-publish-latency"
   - name: "RaftBrokerPublishVerySlow: all publishes take less than a second"
     interval: 1m
     input_series:
@@ -788,7 +788,7 @@ tests:
             exp_annotations:
               summary: "raftbroker refuses requests: NO_QUORUM"
               description: 1 per second. docs/reference/errors.md explains the reason.
-              runbook: "docs/operations/cluster.md#requests-are-refused"
+              runbook: "docs/operations/runbooks/requests.md#requests-rejected"
   - name: "RaftBrokerRequestsRefused: a few during an election; clients of a node that stops"
     interval: 1m
     input_series:
@@ -811,7 +811,7 @@ tests:
             exp_annotations:
               summary: Publishers send faster than raftbroker accepts
               description: 2 messages per second are refused with TOO_MANY_PENDING.
-              runbook: "docs/operations/cluster.md#publishers-get-too_many_pending"
+              runbook: "docs/operations/runbooks/performance.md#too-many-pending-publishes"
   - name: "RaftBrokerTooManyPending: a burst"
     interval: 1m
     input_series:
@@ -834,7 +834,7 @@ tests:
             exp_annotations:
               summary: "Node n1:1 answers Fetch with INTERNAL"
               description: This is a defect of the broker. The node's log has the cause.
-              runbook: "docs/operations/cluster.md#a-node-answers-internal"
+              runbook: "docs/operations/runbooks/requests.md#internal-errors"
       - alertname: RaftBrokerInternalErrors
         eval_time: 43m
         exp_alerts:
@@ -842,7 +842,7 @@ tests:
             exp_annotations:
               summary: "Node n2:1 answers Publish with INTERNAL"
               description: This is a defect of the broker. The node's log has the cause.
-              runbook: "docs/operations/cluster.md#a-node-answers-internal"
+              runbook: "docs/operations/runbooks/requests.md#internal-errors"
   - name: "RaftBrokerInternalErrors: an old error; errors with other codes"
     interval: 1m
     input_series:
@@ -866,7 +866,7 @@ tests:
             exp_annotations:
               summary: "Clients of raftbroker send requests that are refused: SUBJECT_INVALID"
               description: "1 per second, more than 5% of the published and fetched messages."
-              runbook: "docs/operations/cluster.md#clients-send-what-is-refused"
+              runbook: "docs/operations/runbooks/requests.md#invalid-client-requests"
   - name: "RaftBrokerClientsRefused: a hundredth of the publishes; very few; fetches of missing messages"
     interval: 1m
     input_series:
@@ -891,7 +891,7 @@ tests:
             exp_annotations:
               summary: Nodes of raftbroker repeat submissions often
               description: 2 submissions per second are not acknowledged in time and are sent again.
-              runbook: "docs/operations/cluster.md#publishing-is-slow"
+              runbook: "docs/operations/runbooks/performance.md#high-publish-latency"
   - name: "RaftBrokerCommitsRetried: an election"
     interval: 1m
     input_series:
@@ -913,7 +913,7 @@ tests:
             exp_annotations:
               summary: "A subscription at n1:1 does not keep up"
               description: "It is 35k messages behind the head of its subject, and does not catch up."
-              runbook: "docs/operations/cluster.md#subscriptions-do-not-keep-up"
+              runbook: "docs/operations/runbooks/consumers.md#subscriber-lag"
   - name: "RaftBrokerSubscriptionsLag: a subscription that reads from the beginning; one that is slightly behind"
     interval: 1m
     input_series:
@@ -939,7 +939,7 @@ tests:
             exp_annotations:
               summary: "The disk of n1:1 will be full within a day"
               description: "35% are free. At the rate of the last six hours, it will be full within a day."
-              runbook: "docs/operations/cluster.md#the-disk-is-full"
+              runbook: "docs/operations/runbooks/storage.md#disk-full"
   - name: "RaftBrokerDiskFills: fills more slowly; fills as fast but is mostly free; has 20 % free but does not fill"
     interval: 1m
     input_series:
@@ -971,7 +971,7 @@ tests:
             exp_annotations:
               summary: "The shards on n1:1 are getting too large for its disk"
               description: "Their stores have 40GiB. A split needs as much free space, and little or none would be left."
-              runbook: "docs/operations/cluster.md#shards-outgrow-a-disk"
+              runbook: "docs/operations/runbooks/storage.md#low-disk-headroom"
   - name: "RaftBrokerStoresOutgrowDisk: 38 GiB on each node, and 60 GiB are free above the reserve"
     interval: 1m
     input_series:
@@ -999,7 +999,7 @@ tests:
             exp_annotations:
               summary: "The disk of n1:1 is almost full"
               description: "5% are free above the reserve. At the reserve, publishes are refused."
-              runbook: "docs/operations/cluster.md#the-disk-is-full"
+              runbook: "docs/operations/runbooks/storage.md#disk-full"
   - name: "RaftBrokerDiskAlmostFull: 20 % are free"
     interval: 1m
     input_series:
@@ -1023,7 +1023,7 @@ tests:
             exp_annotations:
               summary: The archive backlog of raftbroker grows
               description: 2.031GiB on a node are not archived yet. Above archive.maxBacklogBytes, publishes are refused.
-              runbook: "docs/operations/cluster.md#the-archive-backlog-grows"
+              runbook: "docs/operations/runbooks/storage.md#archive-backlog-growing"
   - name: "RaftBrokerArchiveBacklogGrows: draining; small and growing"
     interval: 1m
     input_series:
@@ -1045,7 +1045,7 @@ tests:
             exp_annotations:
               summary: "Node n1:1 cannot archive"
               description: 10 steps of its archivers failed within ten minutes; /readyz shows the reason.
-              runbook: "docs/operations/cluster.md#the-archive-backlog-grows"
+              runbook: "docs/operations/runbooks/storage.md#archive-backlog-growing"
   - name: "RaftBrokerArchiveFails: once, while a database was restarted"
     interval: 1m
     input_series:
@@ -1074,7 +1074,7 @@ tests:
             exp_annotations:
               summary: "Group billing of raftbroker stands still"
               description: "Its oldest message has been due for 22m 0s, and the group is not paused."
-              runbook: "docs/operations/cluster.md#a-group-stands-still"
+              runbook: "docs/operations/runbooks/consumers.md#consumer-group-stalled"
   - name: "RaftBrokerGroupStandsStill: a paused group; a group that is ten minutes behind"
     interval: 1m
     input_series:
@@ -1100,7 +1100,7 @@ tests:
             exp_annotations:
               summary: "Group billing of raftbroker has dead letters"
               description: "Dead letters that wait to be resent or dropped: 1."
-              runbook: "docs/operations/cluster.md#a-group-has-dead-letters"
+              runbook: "docs/operations/runbooks/consumers.md#dead-letters"
       - alertname: RaftBrokerGroupHasDeadLetters
         eval_time: 10m
         exp_alerts:
@@ -1108,7 +1108,7 @@ tests:
             exp_annotations:
               summary: "Group billing of raftbroker has dead letters"
               description: "Dead letters that wait to be resent or dropped: 1."
-              runbook: "docs/operations/cluster.md#a-group-has-dead-letters"
+              runbook: "docs/operations/runbooks/consumers.md#dead-letters"
       - alertname: RaftBrokerGroupHasDeadLetters
         eval_time: 11m
         exp_alerts:
@@ -1116,7 +1116,7 @@ tests:
             exp_annotations:
               summary: "Group billing of raftbroker has dead letters"
               description: "Dead letters that wait to be resent or dropped: 1."
-              runbook: "docs/operations/cluster.md#a-group-has-dead-letters"
+              runbook: "docs/operations/runbooks/consumers.md#dead-letters"
       - {alertname: RaftBrokerGroupHasDeadLetters, eval_time: 20m, exp_alerts: []}
 
   - name: "RaftBrokerGroupLosesMessages: 7 are removed during a change of leader; another group is created again"
@@ -1134,7 +1134,7 @@ tests:
             exp_annotations:
               summary: "Group billing of raftbroker loses messages"
               description: "Messages that were removed in the last hour before the group had settled them: 7."
-              runbook: "docs/operations/cluster.md#a-group-loses-messages"
+              runbook: "docs/operations/runbooks/consumers.md#messages-removed-before-processing"
       - {alertname: RaftBrokerGroupLosesMessages, eval_time: 75m, exp_alerts: []}
 
   # --- JVM -----------------------------------------------------------------------------------------------------------
@@ -1153,7 +1153,7 @@ tests:
             exp_annotations:
               summary: "The heap of n1:1 is full"
               description: "95% of it are in use after a full collection. If memory runs out, the node stops."
-              runbook: "docs/operations/cluster.md#memory-runs-out"
+              runbook: "docs/operations/runbooks/nodes.md#memory-pressure"
   - name: "RaftBrokerHeapFull: half remains; another program"
     interval: 1m
     input_series:
@@ -1177,7 +1177,7 @@ tests:
             exp_annotations:
               summary: "Node n1:1 pauses too long for garbage collection"
               description: "Pauses take 20% of its time."
-              runbook: "docs/operations/cluster.md#memory-runs-out"
+              runbook: "docs/operations/runbooks/nodes.md#memory-pressure"
   - name: "RaftBrokerGcTakesLong: 5 % of the time"
     interval: 1m
     input_series:
@@ -1199,7 +1199,7 @@ tests:
             exp_annotations:
               summary: "Node n1:1 is running out of open files"
               description: "90% of the files that the process may open are in use."
-              runbook: "docs/operations/cluster.md#open-files-run-out"
+              runbook: "docs/operations/runbooks/nodes.md#too-many-open-files"
   - name: "RaftBrokerFilesRunOut: 50 % in use; another program"
     interval: 1m
     input_series:

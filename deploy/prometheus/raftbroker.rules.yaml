@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: Prometheus scrapes no RaftBroker node
           description: No target has a job whose name begins with "raftbroker". None of the other alerts can fire.
-          runbook: docs/operations/cluster.md#a-node-is-not-watched
+          runbook: docs/operations/runbooks/nodes.md#missing-scrape-targets
       # Longer than a restart takes.
       - alert: RaftBrokerNodeDown
         expr: up{job=~"raftbroker.*"} == 0
@@ -122,7 +122,7 @@ groups:
           description: >-
             {{ $labels.instance }} of {{ $labels.job }} does not answer at /metrics. If its process has ended, its
             shards cannot lose another replica.
-          runbook: docs/operations/cluster.md#a-node-is-down
+          runbook: docs/operations/runbooks/nodes.md#node-down
       - alert: RaftBrokerNodeRestarts
         expr: changes(process_start_time_seconds{job=~"raftbroker.*"}[1h]) > 2
         for: 1m
@@ -131,7 +131,7 @@ groups:
         annotations:
           summary: RaftBroker node {{ $labels.instance }} restarts repeatedly
           description: It was started {{ $value }} times within an hour.
-          runbook: docs/operations/cluster.md#a-node-starts-again-and-again
+          runbook: docs/operations/runbooks/nodes.md#crash-loop
       - alert: RaftBrokerMemberFailed
         expr: job_state:broker_members:max{state="failed"} > 0
         for: 5m
@@ -140,7 +140,7 @@ groups:
         annotations:
           summary: Members of {{ $labels.job }} have failed
           description: A node reports {{ $value }} failed members. They were killed, or the node cannot reach them.
-          runbook: docs/operations/cluster.md#a-node-is-down
+          runbook: docs/operations/runbooks/nodes.md#node-down
       - alert: RaftBrokerTargetsMissing
         expr: job_state:broker_members:max{state="up"} > on (job) job:up:count
         for: 15m
@@ -149,7 +149,7 @@ groups:
         annotations:
           summary: Members of {{ $labels.job }} are not scraped
           description: A node reports {{ $value }} members that are up, but Prometheus has fewer targets.
-          runbook: docs/operations/cluster.md#a-node-is-not-watched
+          runbook: docs/operations/runbooks/nodes.md#missing-scrape-targets
       # Longer than an upgrade takes, one node after the other.
       - alert: RaftBrokerClockWrong
         expr: broker_clock_skew_seconds != 0
@@ -159,7 +159,7 @@ groups:
         annotations:
           summary: The clock of {{ $labels.instance }} is wrong
           description: It differs by {{ $value | humanizeDuration }} from the cluster time, which the node uses instead.
-          runbook: docs/operations/cluster.md#a-clock-is-wrong
+          runbook: docs/operations/runbooks/nodes.md#clock-skew
       - alert: RaftBrokerTaskFailing
         expr: broker_task_problem == 1
         for: 3m
@@ -168,7 +168,7 @@ groups:
         annotations:
           summary: Background task {{ $labels.task }} is failing or stuck on {{ $labels.instance }}
           description: Run brokerctl cluster to see the shard and the last error.
-          runbook: docs/operations/cluster.md#a-background-task-is-failing
+          runbook: docs/operations/runbooks/nodes.md#background-task-failing
       - alert: RaftBrokerClusterIdsDiffer
         expr: broker_foreign_nodes > 0
         for: 1m
@@ -177,7 +177,7 @@ groups:
         annotations:
           summary: Nodes with another cluster ID are contacting {{ $labels.instance }}
           description: Two clusters share one name, and may assign the same message IDs.
-          runbook: docs/operations/cluster.md#cluster-ids-differ
+          runbook: docs/operations/runbooks/nodes.md#cluster-id-mismatch
       - alert: RaftBrokerClocksJumped
         expr: quantile by (job) (0.5, broker_clock_skew_seconds) > 0
         for: 1m
@@ -186,7 +186,7 @@ groups:
         annotations:
           summary: Most clocks of {{ $labels.job }} have jumped forward
           description: Unless they are corrected within 15 minutes of the jump, the cluster adopts their time, and messages expire accordingly.
-          runbook: docs/operations/cluster.md#a-clock-is-wrong
+          runbook: docs/operations/runbooks/nodes.md#clock-skew
       - alert: RaftBrokerCertificateExpiring
         expr: broker_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         for: 5m
@@ -195,7 +195,7 @@ groups:
         annotations:
           summary: The certificate of {{ $labels.instance }} expires within a week
           description: Afterwards, neither clients nor other nodes can connect to it.
-          runbook: docs/operations/cluster.md#a-certificate-expires
+          runbook: docs/operations/runbooks/nodes.md#certificate-expiring
       - alert: RaftBrokerBackupOld
         expr: time() - max by (job) (broker_backup_timestamp_seconds > 0) > 26 * 3600
         for: 5m
@@ -204,7 +204,7 @@ groups:
         annotations:
           summary: The latest backup of {{ $labels.job }} is older than a day
           description: The loss of all disks would lose everything since then.
-          runbook: docs/operations/cluster.md#the-backup-is-old
+          runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
       - alert: RaftBrokerNoBackup
         expr: max by (job) (broker_backup_timestamp_seconds) == 0
         for: 26h
@@ -213,7 +213,7 @@ groups:
         annotations:
           summary: No backup of {{ $labels.job }} has ever succeeded
           description: A mistaken purge cannot be undone.
-          runbook: docs/operations/cluster.md#the-backup-is-old
+          runbook: docs/operations/runbooks/storage.md#backup-missing-or-stale
       - alert: RaftBrokerInt32IdsRunningOut
         expr: max by (job) (increase(broker_int32_limit_warnings_total[1d])) > 0
         for: 1m
@@ -222,7 +222,7 @@ groups:
         annotations:
           summary: A subject of {{ $labels.job }} has used three quarters of the int32 IDs
           description: Clients of the original contract receive wrong IDs beyond 2,147,483,647.
-          runbook: docs/operations/cluster.md#int32-ids-are-running-out
+          runbook: docs/operations/runbooks/requests.md#int32-id-exhaustion
       - alert: RaftBrokerRetentionPaused
         expr: max by (job) (broker_retention_paused) > 0
         for: 1h
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: Retention of {{ $labels.job }} is still paused after a recovery
           description: No messages are removed, so the disks fill up.
-          runbook: docs/operations/cluster.md#retention-is-paused
+          runbook: docs/operations/runbooks/storage.md#retention-paused
       - alert: RaftBrokerVersionSkew
         expr: count by (job) (count by (job, version) (broker_build_info)) > 1
         for: 2h
@@ -240,7 +240,7 @@ groups:
         annotations:
           summary: Nodes of {{ $labels.job }} run different versions
           description: The nodes run {{ $value }} versions. This is normal only during an upgrade.
-          runbook: docs/operations/cluster.md#nodes-run-different-versions
+          runbook: docs/operations/runbooks/nodes.md#version-skew
 
   - name: raftbroker-shards
     rules:
@@ -253,7 +253,7 @@ groups:
         annotations:
           summary: Shard {{ $labels.shard }} of {{ $labels.job }} has no leader
           description: No replica knows a leader. Publishes to the shard wait, then fail with NO_QUORUM.
-          runbook: docs/operations/cluster.md#a-shard-has-no-leader
+          runbook: docs/operations/runbooks/replication.md#shard-has-no-leader
       - alert: RaftBrokerLeaderUnknown
         expr: >-
           (broker_shard_leader_known == 0)
@@ -265,7 +265,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} does not know the leader of shard {{ $labels.shard }}
           description: Other nodes know it. This node cannot reach the leader or was not informed. Its publishes to the shard wait.
-          runbook: docs/operations/cluster.md#a-shard-has-no-leader
+          runbook: docs/operations/runbooks/replication.md#shard-has-no-leader
       # A replica usually recovers by itself within ten minutes.
       - alert: RaftBrokerReplicaOutOfService
         expr: broker_shard_problem == 1
@@ -275,7 +275,7 @@ groups:
         annotations:
           summary: The replica of shard {{ $labels.shard }} on {{ $labels.instance }} is out of service
           description: /readyz of the node shows the reason. Until the replica is back, the shard cannot lose another one.
-          runbook: docs/operations/cluster.md#a-replica-is-out-of-service
+          runbook: docs/operations/runbooks/replication.md#replica-out-of-service
       - alert: RaftBrokerReplicaLags
         expr: >-
           (job_instance_shard:broker_shard_commit_index:behind1m > 0)
@@ -286,7 +286,7 @@ groups:
         annotations:
           summary: The replica of shard {{ $labels.shard }} on {{ $labels.instance }} lags
           description: It is more than a minute behind and lacks {{ $value | humanize }} log entries.
-          runbook: docs/operations/cluster.md#a-replica-lags
+          runbook: docs/operations/runbooks/replication.md#replica-lag
       # A rolling restart causes two elections for each node that led the shard.
       - alert: RaftBrokerElectionsTooOften
         expr: job_shard:broker_shard_term:rise15m > 6
@@ -296,7 +296,7 @@ groups:
         annotations:
           summary: Shard {{ $labels.shard }} of {{ $labels.job }} elects leaders too often
           description: Its term has risen by {{ $value }} within 15 minutes. Publishes wait during each election.
-          runbook: docs/operations/cluster.md#elections-do-not-end
+          runbook: docs/operations/runbooks/replication.md#frequent-leader-elections
       - alert: RaftBrokerLeadersUnbalanced
         expr: max by (job) (job_instance:broker_shard_leader:sum) - min by (job) (job_instance:broker_shard_leader:sum) > 1
         for: 30m
@@ -305,7 +305,7 @@ groups:
         annotations:
           summary: One node of {{ $labels.job }} leads more shards than another
           description: It leads {{ $value }} more. The nodes should spread leaders automatically, but have not done so for half an hour.
-          runbook: docs/operations/cluster.md#leaders-are-not-spread
+          runbook: docs/operations/runbooks/replication.md#leader-imbalance
       # The mean number of large entries in flight, from 0 to 3. The sum follows the leader from node to node.
       - alert: RaftBrokerLeaderBusy
         expr: sum by (job, shard) (rate(broker_shard_busy_seconds_total[5m])) > 0.5
@@ -315,7 +315,7 @@ groups:
         annotations:
           summary: The leader of shard {{ $labels.shard }} of {{ $labels.job }} is near its limit
           description: Its log entries have grown to half of their largest size or more. With more load, publishes will queue.
-          runbook: docs/operations/cluster.md#a-leader-is-near-its-limit
+          runbook: docs/operations/runbooks/performance.md#leader-overloaded
 
   - name: raftbroker-clients
     rules:
@@ -330,7 +330,7 @@ groups:
         annotations:
           summary: Publishing to {{ $labels.job }} is slow
           description: One of a hundred publishes takes longer than {{ $value | humanizeDuration }}.
-          runbook: docs/operations/cluster.md#publishing-is-slow
+          runbook: docs/operations/runbooks/performance.md#high-publish-latency
       - alert: RaftBrokerPublishVerySlow
         expr: >-
           job:broker_publish_duration_seconds:p99_5m > 2.5
@@ -341,7 +341,7 @@ groups:
         annotations:
           summary: Publishing to {{ $labels.job }} is very slow
           description: One of a hundred publishes takes longer than {{ $value | humanizeDuration }}, and clients time out.
-          runbook: docs/operations/cluster.md#publishing-is-slow
+          runbook: docs/operations/runbooks/performance.md#high-publish-latency
       # Only reasons that mean a problem of the cluster, not of the request.
       - alert: RaftBrokerRequestsRefused
         expr: >-
@@ -355,7 +355,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} refuses requests: {{ $labels.reason }}"
           description: "{{ $value | humanize }} per second. docs/reference/errors.md explains the reason."
-          runbook: docs/operations/cluster.md#requests-are-refused
+          runbook: docs/operations/runbooks/requests.md#requests-rejected
       - alert: RaftBrokerTooManyPending
         expr: sum by (job) (job_code_reason:broker_errors:rate5m{reason="TOO_MANY_PENDING"}) > 1
         for: 10m
@@ -364,7 +364,7 @@ groups:
         annotations:
           summary: Publishers send faster than {{ $labels.job }} accepts
           description: "{{ $value | humanize }} messages per second are refused with TOO_MANY_PENDING."
-          runbook: docs/operations/cluster.md#publishers-get-too_many_pending
+          runbook: docs/operations/runbooks/performance.md#too-many-pending-publishes
       # A counter of errors first appears with its first error, which increase() does not count.
       - alert: RaftBrokerInternalErrors
         expr: >-
@@ -378,7 +378,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} answers {{ $labels.method }} with INTERNAL
           description: This is a defect of the broker. The node's log has the cause.
-          runbook: docs/operations/cluster.md#a-node-answers-internal
+          runbook: docs/operations/runbooks/requests.md#internal-errors
       - alert: RaftBrokerClientsRefused
         expr: >-
           (sum by (job, reason) (job_code_reason:broker_errors:rate5m{code=~"INVALID_ARGUMENT|PERMISSION_DENIED"}) > 0.1)
@@ -390,7 +390,7 @@ groups:
         annotations:
           summary: "Clients of {{ $labels.job }} send requests that are refused: {{ $labels.reason }}"
           description: "{{ $value | humanize }} per second, more than 5% of the published and fetched messages."
-          runbook: docs/operations/cluster.md#clients-send-what-is-refused
+          runbook: docs/operations/runbooks/requests.md#invalid-client-requests
       - alert: RaftBrokerCommitsRetried
         expr: job:broker_commit_retries:rate5m > 1
         for: 10m
@@ -399,7 +399,7 @@ groups:
         annotations:
           summary: Nodes of {{ $labels.job }} repeat submissions often
           description: "{{ $value | humanize }} submissions per second are not acknowledged in time and are sent again."
-          runbook: docs/operations/cluster.md#publishing-is-slow
+          runbook: docs/operations/runbooks/performance.md#high-publish-latency
       # A subscription that reads old messages is far behind, too, but it catches up.
       - alert: RaftBrokerSubscriptionsLag
         expr: >-
@@ -411,7 +411,7 @@ groups:
         annotations:
           summary: A subscription at {{ $labels.instance }} does not keep up
           description: It is {{ $value | humanize }} messages behind the head of its subject, and does not catch up.
-          runbook: docs/operations/cluster.md#subscriptions-do-not-keep-up
+          runbook: docs/operations/runbooks/consumers.md#subscriber-lag
 
   # Only the leader of a shard reports its groups. max_over_time bridges the gap until a new leader has counted them.
   - name: raftbroker-groups
@@ -428,7 +428,7 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} of {{ $labels.job }} stands still
           description: Its oldest message has been due for {{ $value | humanizeDuration }}, and the group is not paused.
-          runbook: docs/operations/cluster.md#a-group-stands-still
+          runbook: docs/operations/runbooks/consumers.md#consumer-group-stalled
       # The number, not its increase: a new series has no increase, and each dead letter needs a decision.
       - alert: RaftBrokerGroupHasDeadLetters
         expr: sum by (job, group) (max by (job, group, shard) (max_over_time(broker_group_dead_letters[3m]))) > 0
@@ -438,7 +438,7 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} of {{ $labels.job }} has dead letters
           description: "Dead letters that wait to be resent or dropped: {{ $value | humanize }}."
-          runbook: docs/operations/cluster.md#a-group-has-dead-letters
+          runbook: docs/operations/runbooks/consumers.md#dead-letters
       # Not increase(): the count moves to another instance with the leader, and a new series has no increase. It waits for longer than
       # 3 minutes, because a group that is created again counts from 0.
       - alert: RaftBrokerGroupLosesMessages
@@ -453,7 +453,7 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} of {{ $labels.job }} loses messages
           description: "Messages that were removed in the last hour before the group had settled them: {{ $value | humanize }}."
-          runbook: docs/operations/cluster.md#a-group-loses-messages
+          runbook: docs/operations/runbooks/consumers.md#messages-removed-before-processing
 
   - name: raftbroker-disk-and-archive
     rules:
@@ -467,7 +467,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within a day
           description: "{{ $value | humanizePercentage }} are free. At the rate of the last six hours, it will be full within a day."
-          runbook: docs/operations/cluster.md#the-disk-is-full
+          runbook: docs/operations/runbooks/storage.md#disk-full
       # A split needs as much free space as the stores have. This fires at about 40 % of the disk, and they can grow by a quarter more.
       - alert: RaftBrokerStoresOutgrowDisk
         expr: >-
@@ -479,7 +479,7 @@ groups:
         annotations:
           summary: The shards on {{ $labels.instance }} are getting too large for its disk
           description: Their stores have {{ $value | humanize1024 }}B. A split needs as much free space, and little or none would be left.
-          runbook: docs/operations/cluster.md#shards-outgrow-a-disk
+          runbook: docs/operations/runbooks/storage.md#low-disk-headroom
       - alert: RaftBrokerDiskAlmostFull
         expr: job_instance:broker_disk_free_bytes:ratio < 0.1
         for: 5m
@@ -488,7 +488,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is almost full
           description: "{{ $value | humanizePercentage }} are free above the reserve. At the reserve, publishes are refused."
-          runbook: docs/operations/cluster.md#the-disk-is-full
+          runbook: docs/operations/runbooks/storage.md#disk-full
       - alert: RaftBrokerArchiveLostMessages
         expr: max by (job) (broker_archive_lost_messages) > 0
         for: 1m
@@ -517,7 +517,7 @@ groups:
           summary: The archive backlog of {{ $labels.job }} grows
           description: >-
             {{ $value | humanize1024 }}B on a node are not archived yet. Above archive.maxBacklogBytes, publishes are refused.
-          runbook: docs/operations/cluster.md#the-archive-backlog-grows
+          runbook: docs/operations/runbooks/storage.md#archive-backlog-growing
       - alert: RaftBrokerArchiveFails
         expr: sum by (job, instance) (increase(broker_archive_failures_total[10m])) > 0
         for: 10m
@@ -526,7 +526,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} cannot archive
           description: "{{ $value | humanize }} steps of its archivers failed within ten minutes; /readyz shows the reason."
-          runbook: docs/operations/cluster.md#the-archive-backlog-grows
+          runbook: docs/operations/runbooks/storage.md#archive-backlog-growing
 
   - name: raftbroker-jvm
     rules:
@@ -540,7 +540,7 @@ groups:
         annotations:
           summary: The heap of {{ $labels.instance }} is full
           description: "{{ $value | humanizePercentage }} of it are in use after a full collection. If memory runs out, the node stops."
-          runbook: docs/operations/cluster.md#memory-runs-out
+          runbook: docs/operations/runbooks/nodes.md#memory-pressure
       - alert: RaftBrokerGcTakesLong
         expr: job_instance:jvm_gc_pause_seconds:ratio5m > 0.1
         for: 10m
@@ -549,7 +549,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} pauses too long for garbage collection
           description: "Pauses take {{ $value | humanizePercentage }} of its time."
-          runbook: docs/operations/cluster.md#memory-runs-out
+          runbook: docs/operations/runbooks/nodes.md#memory-pressure
       - alert: RaftBrokerFilesRunOut
         expr: process_files_open_files{job=~"raftbroker.*"} / process_files_max_files{job=~"raftbroker.*"} > 0.8
         for: 10m
@@ -558,4 +558,4 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is running out of open files
           description: "{{ $value | humanizePercentage }} of the files that the process may open are in use."
-          runbook: docs/operations/cluster.md#open-files-run-out
+          runbook: docs/operations/runbooks/nodes.md#too-many-open-files

@@ -6,7 +6,7 @@
 {{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
 {{- end }}
 {{- if and (lookup "v1" "Secret" .Release.Namespace "broker-nodes") (not (lookup "v1" "Secret" .Release.Namespace "broker-authority")) }}
-{{- fail "cert-manager would replace the authority that signed the Secret broker-nodes, and clients would refuse the cluster; see \"A new authority\" in docs/operations/kubernetes.md" }}
+{{- fail "cert-manager would replace the authority that signed the Secret broker-nodes, and clients would refuse the cluster; see \"Replace the CA\" in docs/operations/kubernetes.md" }}
 {{- end }}
 apiVersion: cert-manager.io/v1
 kind: Issuer

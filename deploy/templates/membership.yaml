@@ -1,4 +1,4 @@
-# Allows the requests that membership.kubernetes sends to the API server, and no others. docs/operations/cluster.md shows the same role.
+# Allows the requests that membership.kubernetes sends to the API server, and no others. docs/operations/membership.md shows the same role.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -17,8 +17,10 @@ DECISIONS = DOCS / "design" / "decisions"
 
 # Directories that builds and tools create.
 GENERATED = {"target", "data", "dist", "node_modules", "__pycache__"}
-# Otherwise a search for an error finds short pages of the explanation first.
-SEARCH_FIRST = {"reference/errors.md", "operations/cluster.md", "reference/configuration.md"}
+# A search for an error reason should find its definition first.
+SEARCH_FIRST = {"reference/errors.md"}
+# Search ranks these pages lower, because they mention many terms that a guide explains.
+BACKGROUND_PAGES = ("design/", "repository/CHANGELOG.md", "repository/CONTRIBUTING.md")
 IMAGES = {".png", ".svg"}
 CODE_OR_LINK = re.compile(r"(?ms)^ *```.*?^ *```|\]\((?![a-z]+:)(?P<path>[^)#\s]+)")
 UNSEARCHED = "---\nsearch: {exclude: true}\n---\n"
@@ -30,8 +32,8 @@ sources = {}
 
 def on_config(config):
     """Lists the decisions in the navigation."""
-    [explanation] = [entry["Explanation"] for entry in config.nav if "Explanation" in entry]
-    [decisions] = [entry for entry in explanation if isinstance(entry, dict) and "Decisions" in entry]
+    [design] = [entry["Design"] for entry in config.nav if "Design" in entry]
+    [decisions] = [entry for entry in design if isinstance(entry, dict) and "Decisions" in entry]
     decisions["Decisions"] = [{"Overview": uri_of(DECISIONS)}, *map(uri_of, children(DECISIONS))]
 
 
@@ -63,6 +65,8 @@ def on_page_markdown(markdown, page, **_):
 
     if page.file.src_uri in SEARCH_FIRST:
         page.meta["search"] = {"boost": 3}
+    elif page.file.src_uri.startswith(BACKGROUND_PAGES):
+        page.meta.setdefault("search", {})["boost"] = 0.3
     return CODE_OR_LINK.sub(moved, markdown)
 
 

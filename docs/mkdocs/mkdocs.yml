@@ -41,37 +41,67 @@ markdown_extensions:
 # A path that begins with "repository/" is a file outside docs; see hooks.py.
 nav:
   - Home: index.md
-  - Tutorial: getting-started/tutorial.md
-  - Guides:
-      - Clients: repository/clients/README.md
+  - Getting started:
+      - Installation: getting-started/installation.md
+      - getting-started/tutorial.md
+      - getting-started/concepts.md
+      - Java: getting-started/java.md
       - Spring Boot: repository/clients/spring/README.md
+      - Go: getting-started/go.md
+      - Python: getting-started/python.md
+      - Node.js: getting-started/node.md
+  - Guides:
+      - guides/delivery-guarantees.md
       - guides/groups.md
-      - Installation: repository/deploy/distribution/README.md
+      - guides/retention.md
+      - guides/backpressure.md
+      - guides/outbox.md
+      - guides/browser.md
+      - guides/grpc.md
+      - guides/console.md
+      - guides/tracing.md
+  - Operations:
+      - operations/production-checklist.md
+      - operations/high-availability.md
+      - Tarball and systemd: repository/deploy/distribution/README.md
+      - operations/kubernetes.md
       - operations/security.md
-      - operations/cluster.md
-      - Upgrade: operations/upgrade.md
+      - operations/envoy.md
       - operations/databases.md
+      - operations/cluster.md
+      - operations/membership.md
+      - operations/scaling.md
+      - operations/upgrade.md
       - operations/backup.md
       - operations/disaster-recovery.md
-      - operations/kubernetes.md
       - operations/monitoring.md
-      - guides/tracing.md
-      - Console: guides/console.md
-      - Envoy: operations/envoy.md
+      - operations/troubleshooting.md
+      - Runbooks:
+          - Nodes: operations/runbooks/nodes.md
+          - Replication: operations/runbooks/replication.md
+          - Storage: operations/runbooks/storage.md
+          - Performance: operations/runbooks/performance.md
+          - Requests: operations/runbooks/requests.md
+          - Consumers: operations/runbooks/consumers.md
   - Reference:
       - reference/api.md
+      - Client libraries:
+          - Overview: repository/clients/README.md
+          - Java: repository/clients/java/README.md
+          - Go: repository/clients/go/README.md
+          - Python: repository/clients/python/README.md
+          - Node.js: repository/clients/node/README.md
       - reference/configuration.md
       - reference/errors.md
+      - reference/metrics.md
       - reference/limits.md
       - reference/compatibility.md
       - repository/CHANGELOG.md
-  - Explanation:
-      - getting-started/concepts.md
-      - design/comparison.md
-      - design/performance.md
-      - operations/scaling.md
+  - Design:
       - repository/ARCHITECTURE.md
       - design/internals.md
       - design/ratis.md
+      - design/performance.md
+      - design/comparison.md
       - Decisions: [] # hooks.py lists them
       - repository/CONTRIBUTING.md

@@ -24,8 +24,8 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * The direction of dependencies. One rule for each package lists the packages that it may know, and
- * refuses all others. A new package needs a new rule. docs/design/internals.md has the same list; {@link
- * ArchitectureRulesTest} shows that each rule can fail.
+ * refuses all others. A new package needs a new rule. docs/design/internals.md has the same list;
+ * {@link ArchitectureRulesTest} shows that each rule can fail.
  */
 @AnalyzeClasses(packages = "org.raftbroker", importOptions = ArchitectureTest.WithoutTests.class)
 final class ArchitectureTest {

@@ -24,7 +24,7 @@ class RatisVersionTest {
 
     assertThat(Files.readString(Path.of("../docs/design/ratis.md")))
         .withFailMessage(
-            "Ratis is now %s, and we override its internals; follow \"To upgrade\" in docs/design/ratis.md",
+            "Ratis is now %s, and we override its internals; follow \"Upgrade Ratis\" in docs/design/ratis.md",
             version)
         .contains("**" + version + "**");
   }

@@ -129,7 +129,7 @@ class ComposeFileTest {
 
   private static NodeConfig documentedConfig(Path directory) throws IOException {
     Matcher example =
-        Pattern.compile("### A node by hand\n+```yaml\n(.*?)```", Pattern.DOTALL)
+        Pattern.compile("### Example configuration\n+```yaml\n(.*?)```", Pattern.DOTALL)
             .matcher(Files.readString(REPOSITORY.resolve("docs/reference/configuration.md")));
     assertThat(example.find()).isTrue();
     return NodeConfig.load(

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * {@code docs/reference/configuration.md} must list every key that a node reads, in the order of {@code
- * --show-config}.
+ * {@code docs/reference/configuration.md} must list every key that a node reads, in the order of
+ * {@code --show-config}.
  */
 class SettingsTableTest {
   private static final Pattern ROW =

@@ -30,7 +30,7 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.ArchiveState;
 
-/** {@code docs/operations/cluster.md} must explain every metric of the broker, and no others. */
+/** {@code docs/reference/metrics.md} must explain every metric of the broker, and no others. */
 class MetricsPageTest {
   private static final Pattern EXPOSED = Pattern.compile("# TYPE (broker_[a-z_]+) [a-z]+");
   private static final Pattern EXPLAINED = Pattern.compile("`(broker_[a-z_]+)`");
@@ -44,7 +44,7 @@ class MetricsPageTest {
 
   @Test
   void explainsEveryMetric(@TempDir Path directory) throws IOException {
-    String page = Files.readString(Path.of("../docs/operations/cluster.md"));
+    String page = Files.readString(Path.of("../docs/reference/metrics.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
         LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
         Dispatchers dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20)) {

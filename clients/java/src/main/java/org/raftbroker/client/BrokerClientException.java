@@ -87,7 +87,9 @@ public final class BrokerClientException extends RuntimeException {
     return code;
   }
 
-  /** Returns the reason as listed in {@code docs/reference/errors.md}; empty if no node gave one. */
+  /**
+   * Returns the reason as listed in {@code docs/reference/errors.md}; empty if no node gave one.
+   */
   public String reason() {
     return reason;
   }

@@ -38,8 +38,8 @@ import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges;
 
 /**
- * Judges what leaders send and what clients see against the promises of docs/guides/groups.md. It learns
- * messages and dead letters from the log, but never reads the engine's cursors.
+ * Judges what leaders send and what clients see against the promises of docs/guides/groups.md. It
+ * learns messages and dead letters from the log, but never reads the engine's cursors.
  */
 final class Checker {
   private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);

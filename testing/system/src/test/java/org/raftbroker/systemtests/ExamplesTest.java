@@ -20,10 +20,11 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @ResourceLock(FixedPorts.LOCK)
 class ExamplesTest {
   /** These pages share the tutorial's first node, so each needs its own subjects and groups. */
-  private static final List<String> GUIDES = List.of("guides/groups.md", "operations/cluster.md", "guides/console.md");
+  private static final List<String> GUIDES =
+      List.of("guides/groups.md", "guides/retention.md", "guides/console.md");
 
   private static final String NODE = "bin/broker-server --dev";
-  private static final String CLUSTER = "## Kill a node of a cluster";
+  private static final String CLUSTER = "## Survive a node failure";
 
   /** Stands in for the root of the repository, so that a user's own ./data is not touched. */
   @TempDir Path directory;

@@ -39,9 +39,9 @@ import org.raftbroker.systemtests.original.FetchRequest;
 import org.raftbroker.systemtests.original.PublishRequest;
 
 /**
- * Causes a disaster, and recovers with the commands of docs/operations/disaster-recovery.md. Afterwards, a client of
- * the original int32 contract must publish and fetch, a worker must resume, and no ID may have two
- * bodies.
+ * Causes a disaster, and recovers with the commands of docs/operations/disaster-recovery.md.
+ * Afterwards, a client of the original int32 contract must publish and fetch, a worker must resume,
+ * and no ID may have two bodies.
  */
 final class DisasterRecovery {
   private static final String GROUP = "recovered";
