@@ -32,8 +32,8 @@ import org.raftbroker.storage.ArchiveState;
 
 /** {@code docs/reference/metrics.md} must explain every metric of the broker, and no others. */
 class MetricsPageTest {
-  private static final Pattern EXPOSED = Pattern.compile("# TYPE (broker_[a-z_]+) [a-z]+");
-  private static final Pattern EXPLAINED = Pattern.compile("`(broker_[a-z_]+)`");
+  private static final Pattern EXPOSED = Pattern.compile("# TYPE (broker_[a-z0-9_]+) [a-z]+");
+  private static final Pattern EXPLAINED = Pattern.compile("`(broker_[a-z0-9_]+)`");
 
   private static final ReplicaStatus FOLLOWER =
       new ReplicaStatus(
@@ -70,6 +70,8 @@ class MetricsPageTest {
       metrics.watchClock(() -> 0);
       metrics.watchArchive(List::of, () -> false);
       metrics.watchBackup(() -> 0);
+      metrics.watchRetention(() -> false);
+      metrics.watchInt32Limit(() -> 0);
       metrics.watchUpgrade(() -> 1, () -> 0);
       metrics.watchCertificate(() -> Instant.MAX);
       metrics.watchUnread(() -> 0);
