@@ -30,10 +30,10 @@ import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.ArchiveState;
 
-/** {@code docs/operations.md} must explain every metric of the broker, and no others. */
+/** {@code docs/reference/metrics.md} must explain every metric of the broker, and no others. */
 class MetricsPageTest {
-  private static final Pattern EXPOSED = Pattern.compile("# TYPE (broker_[a-z_]+) [a-z]+");
-  private static final Pattern EXPLAINED = Pattern.compile("`(broker_[a-z_]+)`");
+  private static final Pattern EXPOSED = Pattern.compile("# TYPE (broker_[a-z0-9_]+) [a-z]+");
+  private static final Pattern EXPLAINED = Pattern.compile("`(broker_[a-z0-9_]+)`");
 
   private static final ReplicaStatus FOLLOWER =
       new ReplicaStatus(
@@ -44,7 +44,7 @@ class MetricsPageTest {
 
   @Test
   void explainsEveryMetric(@TempDir Path directory) throws IOException {
-    String page = Files.readString(Path.of("../docs/operations.md"));
+    String page = Files.readString(Path.of("../docs/reference/metrics.md"));
     try (BrokerMetrics metrics = new BrokerMetrics();
         LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
         Dispatchers dispatchers = new Dispatchers(leader.shards, leader, leader.timer, 1 << 20)) {
@@ -70,6 +70,8 @@ class MetricsPageTest {
       metrics.watchClock(() -> 0);
       metrics.watchArchive(List::of, () -> false);
       metrics.watchBackup(() -> 0);
+      metrics.watchRetention(() -> false);
+      metrics.watchInt32Limit(() -> 0);
       metrics.watchUpgrade(() -> 1, () -> 0);
       metrics.watchCertificate(() -> Instant.MAX);
       metrics.watchUnread(() -> 0);

@@ -20,10 +20,11 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @ResourceLock(FixedPorts.LOCK)
 class ExamplesTest {
   /** These pages share the tutorial's first node, so each needs its own subjects and groups. */
-  private static final List<String> GUIDES = List.of("groups.md", "operations.md", "console.md");
+  private static final List<String> GUIDES =
+      List.of("guides/groups.md", "guides/retention.md", "guides/console.md");
 
   private static final String NODE = "bin/broker-server --dev";
-  private static final String CLUSTER = "## Kill a node of a cluster";
+  private static final String CLUSTER = "## Survive a node failure";
 
   /** Stands in for the root of the repository, so that a user's own ./data is not touched. */
   @TempDir Path directory;
@@ -39,7 +40,7 @@ class ExamplesTest {
   @Test
   void theExamplesForOneNodePrintWhatThePagesShow() throws Exception {
     Program.requireOrSkip("apt-get install curl", "curl");
-    String tutorial = page("tutorial.md");
+    String tutorial = page("getting-started/tutorial.md");
     assertThat(Example.code("sh", tutorial)).contains(NODE);
     Files.writeString(directory.resolve("Mailer.java"), Example.code("java", tutorial));
 
@@ -57,7 +58,7 @@ class ExamplesTest {
 
   @Test
   void theClusterOfTheTutorialSurvivesAKilledNode() throws Exception {
-    String tutorial = page("tutorial.md");
+    String tutorial = page("getting-started/tutorial.md");
 
     try {
       check(tutorial.substring(tutorial.indexOf(CLUSTER)));
