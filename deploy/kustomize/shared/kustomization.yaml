@@ -1,6 +1,5 @@
 # Moves messages to Cassandra, and subjects to PostgreSQL. You run both databases. storage.env has their addresses, and the Secret
-# broker-secrets the passwords (docs/operations/kubernetes.md). Choose this before the first start: a cluster that has messages cannot get an
-# archive later.
+# broker-secrets has the passwords (docs/operations/kubernetes.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 
