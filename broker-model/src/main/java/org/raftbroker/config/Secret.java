@@ -1,8 +1,10 @@
 package org.raftbroker.config;
 
-/** A text that logs, messages and listings must not show. Records with it can still be printed. */
+/**  A string that must be redacted in logs, messages and listings. Records that contain a secret are safe to print.
+ */
 public record Secret(String reveal) {
-  /** Shown instead of the text. */
+  /**  The placeholder for the redacted value.
+ */
   public static final String HIDDEN = "(not shown)";
 
   @Override

@@ -6,16 +6,15 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Parses and formats sizes and durations, for the configuration of nodes and for brokerctl: a whole
- * number and a unit.
+/**  Parses and formats the sizes and durations used by the node configuration and brokerctl. A value is an integer followed by a unit.
  */
 public final class Units {
   private record Unit(String name, long factor) {}
 
   private static final Pattern SIZE = Pattern.compile("([0-9]{1,18}) ?([A-Za-z]*)");
 
-  /** With nine digits, a duration can be added to a time in milliseconds without overflow. */
+  /**  Limited to nine digits, so that adding a duration to a millisecond timestamp cannot overflow.
+ */
   private static final Pattern DURATION = Pattern.compile("([0-9]{1,9}) ?([a-z]+)");
 
   // The largest unit comes first.
@@ -58,12 +57,14 @@ public final class Units {
         : parse(DURATION.matcher(text), MILLIS).map(Duration::ofMillis);
   }
 
-  /** Returns a size in the largest unit in which it is exact. */
+  /**  Formats a size in the largest unit that represents it exactly.
+ */
   public static String format(long bytes) {
     return format(bytes, BYTES);
   }
 
-  /** Returns a duration in the largest unit in which its milliseconds are exact. */
+  /**  Formats a duration, at millisecond precision, in the largest unit that represents it exactly.
+ */
   public static String format(Duration duration) {
     return format(duration.toMillis(), MILLIS);
   }

@@ -1,6 +1,4 @@
-/**
- * How a configuration record reads its section. Does not depend on YAML or the environment, which
- * are behind {@link org.raftbroker.config.ConfigSection}.
+/**  The API through which config records read their values. YAML and environment variables are hidden behind {@link org.raftbroker.config.ConfigSection}.
  */
 @NullMarked
 package org.raftbroker.config;

@@ -9,40 +9,27 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * How far a group has come in one subject: every id up to {@link #passedId} is settled, except the
- * open ones. In an ordered group, only {@code passedId} itself can be open, so the state is a
- * floor, an attempt counter and the time of the next attempt.
- *
- * <p>It records the exceptions, not the acknowledgements above a floor. So a failing message of an
- * unordered group takes one place, however many messages overtake it.
- *
- * <p>An open id takes 32 bytes of heap and about 6 on disk. The reasons of failures can be a
- * hundred times larger, so they have rows of their own.
- *
- * <p>Belongs to the thread that has read it. Every replica and the leader's dispatcher apply the
- * same steps to their own copies.
+/**  A group's position in one subject: every ID up to {@link #passedId} is settled, except for the IDs recorded as open. In an ordered group, only {@code passedId} itself can be open, so the state reduces to a floor, an attempt counter and the time of the next attempt. 
+ * <p>The cursor tracks unsettled IDs rather than acknowledgements above a floor. A failing message in an unordered group therefore takes one slot, no matter how many messages overtake it. 
+ * <p>An open ID takes 32 bytes of heap and about 6 bytes on disk. Failure reasons can be a hundred times larger, so they are stored in separate rows. 
+ * <p>Confined to the thread that read it. Every replica and the leader's dispatcher apply the same steps to their own copies.
  */
 public final class Cursor {
-  /**
-   * Most open ids of an unordered group. Every replica must refuse the same steps, so this must not
-   * differ.
-   */
+  /**  Maximum number of open IDs in an unordered group. Must be identical on all replicas, so that they reject the same steps.
+ */
   public static final int MAX_OPEN = 1024;
 
   private static final int MAX_NUMBER_BYTES = 10;
 
-  /**
-   * The history of a message that is not settled.
-   *
-   * @param failures attempts that have counted
-   * @param suspicions how often its lease has ended without a settlement, since a handler last
-   *     reported on it
-   * @param dueMillis no attempt begins earlier; since the Unix epoch
-   * @param token of the durable lease that ends at that time; 0 if it has none
-   */
+  /**  The delivery state of an unsettled message.
+ * @param failures the number of attempts that counted as failed
+ * @param suspicions the number of leases that ended without a settlement since a handler last reported a result
+ * @param dueMillis the earliest time of the next attempt, since the Unix epoch
+ * @param token the token of the durable lease that expires at that time, or 0 if there is none
+ */
   public record Open(long id, int failures, int suspicions, long dueMillis, long token) {
-    /** Returns the history of a message that no worker has reported on. */
+    /**  Returns the state of a message for which no worker has reported a result.
+ */
     public static Open untried(long id) {
       return new Open(id, 0, 0, 0, 0);
     }
@@ -54,31 +41,32 @@ public final class Cursor {
 
   private final OpenIds open = new OpenIds();
   private long passedId;
-  // The dead letter that has stopped the subject; 0 if none has.
+  // The ID of the dead letter that stopped the subject, or 0 if there is none.
   private long stoppedId;
-  // Up to this id, messages were in a batch whose lease ended without a settlement.
+  // The highest ID in a batch whose lease ended without a settlement.
   private long suspectId;
-  // The highest id that a resent dead letter has got; 0 if none has.
+  // The highest ID assigned to a resent dead letter, or 0 if there is none.
   private long resentId;
-  // The dead letter that was resent in its old place; 0 if none is unsettled.
+  // The ID of the unsettled dead letter that was resent at its original position, or 0 if there is
+  // none.
   private long replayId;
   private boolean started;
 
-  /**
-   * Returns whether a step was applied. Before that, the group's start decides where the subject
-   * begins.
-   */
+  /**  Returns whether any step has been applied. Until then, the group's start time determines the position.
+ */
   public boolean isStarted() {
     return started;
   }
 
-  /** Makes a cursor that is not started begin after an id. */
+  /**  Positions an unstarted cursor after the given ID.
+ */
   public void startAfter(long id) {
     started = true;
     passedId = id;
   }
 
-  /** Returns whether it needs no row. */
+  /**  Returns whether the cursor has no state to store.
+ */
   public boolean isEmpty() {
     return !started && resentId == 0;
   }
@@ -88,31 +76,33 @@ public final class Cursor {
     return id <= suspectId;
   }
 
-  /** Returns whether an id may be that of a resent dead letter. */
+  /**  Returns whether an ID may belong to a resent dead letter.
+ */
   public boolean mayBeResent(long id) {
     return id <= resentId || id == replayId;
   }
 
-  /** Returns whether an id is before a subject's first one, and has no copy of its own. */
+  /**  Returns whether an ID precedes the subject's first ID and has no separately stored copy.
+ */
   public boolean isRemoved(long id, long firstKeptId) {
     return id < firstKeptId && id != replayId;
   }
 
-  /** Returns the highest id that may have a message for the group. */
+  /**  Returns the highest ID that may have a message for the group.
+ */
   public long head(long lastMessageId) {
     return Math.max(lastMessageId, Math.max(resentId, replayId));
   }
 
-  /** Returns how many ids of a subject are neither settled nor removed. */
+  /**  Returns how many IDs of a subject are neither settled nor removed.
+ */
   public long backlog(long firstKeptId, long lastMessageId) {
     return unsettled(firstKeptId, head(lastMessageId))
         + (replayId != 0 && replayId < firstKeptId ? 1 : 0);
   }
 
-  /**
-   * Records that a dead letter was resent with an id. If it has stopped the subject, this must be
-   * its own id, and the subject continues there.
-   */
+  /**  Records that a dead letter was resent under the given ID. A dead letter that stopped the subject must keep its original ID, and delivery resumes from there.
+ */
   public void resend(long id) {
     if (id == stoppedId) {
       stoppedId = 0;
@@ -123,7 +113,8 @@ public final class Cursor {
     }
   }
 
-  /** Forgets the resent dead letters, after they have become dead letters again. */
+  /**  Clears the record of resent dead letters after they have been dead-lettered again.
+ */
   public void clearResent() {
     resentId = 0;
     replayId = 0;
@@ -141,7 +132,8 @@ public final class Cursor {
     return passedId;
   }
 
-  /** Returns the unsettled ids from one id up to {@link #passedId}, in rising order. */
+  /**  Returns the unsettled IDs from {@code fromId} to {@link #passedId}, in ascending order.
+ */
   public Stream<Open> open(long fromId) {
     return IntStream.range(open.indexFrom(fromId), open.size()).mapToObj(this::openAt);
   }
@@ -155,17 +147,20 @@ public final class Cursor {
         open.token(index));
   }
 
-  /** Returns the heap that its open ids take, in bytes. */
+  /**  Returns the heap usage of the open IDs, in bytes.
+ */
   public int openBytes() {
     return open.heapBytes();
   }
 
-  /** Returns the lowest id that is not settled. */
+  /**  Returns the lowest ID that is not settled.
+ */
   public long firstId() {
     return open.size() == 0 ? passedId + 1 : open.id(0);
   }
 
-  /** Returns the history of an id; null if it is settled. */
+  /**  Returns the delivery state of an ID, or null if it is settled.
+ */
   public @Nullable Open unsettled(long id) {
     if (id > passedId) {
       return Open.untried(id);
@@ -174,7 +169,8 @@ public final class Cursor {
     return index < open.size() && open.id(index) == id ? openAt(index) : null;
   }
 
-  /** Returns how many ids of a range are not settled. */
+  /**  Returns how many IDs of a range are not settled.
+ */
   public long unsettled(long fromId, long toId) {
     return fromId > toId
         ? 0
@@ -183,21 +179,21 @@ public final class Cursor {
             + Math.max(0, toId - Math.max(passedId, fromId - 1));
   }
 
-  /** Returns the highest id that a step may name now. No step lowers it, except a seek. */
+  /**  Returns the highest ID that a step may currently refer to. Only a seek lowers this limit.
+ */
   public long reach(Group group) {
     return group.isOrdered() ? firstId() : passedId + MAX_OPEN - open.size();
   }
 
-  /** Applies a step and returns true, or refuses it and changes nothing. */
+  /**  Applies a step. Returns false and leaves the cursor unchanged if the step is rejected.
+ */
   public boolean apply(Group group, Step step) {
     return apply(group, step, id -> {});
   }
 
-  /**
-   * Applies a step and returns true, or refuses it and changes nothing.
-   *
-   * @param forgiven receives each id whose failures the step forgets
-   */
+  /**  Applies a step. Returns false and leaves the cursor unchanged if the step is rejected.
+ * @param forgiven receives each ID whose failures the step clears
+ */
   public boolean apply(Group group, Step step, LongConsumer forgiven) {
     long id = step.id();
     Open before = unsettled(id);
@@ -277,7 +273,8 @@ public final class Cursor {
         new Open(step.id(), failures, suspicions, step.dueMillis(), step.token()));
   }
 
-  /** Returns the value of its row. Ids and times are differences, because neighbours are close. */
+  /**  Encodes the cursor as a row value. IDs and times are delta-encoded, because adjacent values are close.
+ */
   public byte[] encode() {
     byte[] row = new byte[MAX_NUMBER_BYTES * (7 + 5 * open.size())];
     CodedOutputStream out = CodedOutputStream.newInstance(row);
@@ -302,7 +299,8 @@ public final class Cursor {
     return Arrays.copyOf(row, out.getTotalBytesWritten());
   }
 
-  /** Returns the cursor of a row; without a row, one that is not started. */
+  /**  Decodes a row value. Returns an unstarted cursor if the row is null.
+ */
   public static Cursor decode(byte @Nullable [] row) {
     Cursor cursor = new Cursor();
     if (row == null) {

@@ -8,16 +8,12 @@ import org.raftbroker.message.Tenants;
 import org.raftbroker.proto.log.LogGroup;
 import org.raftbroker.proto.log.LogGroupSettings;
 
-/**
- * A queue of the messages of some subjects, as one shard knows it. Shard 0 has the original and the
- * other shards have copies. Identities are random, so that no counter must outlive a deletion.
- *
- * @param settings with all fields set
- * @param id new with each creation; dead letters belong to it
- * @param epoch new with each creation and each seek of all subjects; cursors belong to it
- * @param revision new with each change; never {@link #NO_REVISION}
- * @param startMillis a subject without a cursor starts with the messages published at or after this
- *     log time
+/**  One shard's view of a consumer group, which is a queue over a set of subjects. Shard 0 holds the authoritative definition, and the other shards hold copies. Identifiers are random, so that no counter has to survive a deletion.
+ * @param settings the settings, with all fields set
+ * @param id generated when the group is created; scopes the dead letters
+ * @param epoch generated on creation and on each seek of all subjects; scopes the cursors
+ * @param revision generated on each change; never {@link #NO_REVISION}
+ * @param startMillis a subject without a cursor starts with the messages published at or after this log time
  */
 public record Group(
     String name,
@@ -31,10 +27,12 @@ public record Group(
   /** The revision of a group that does not exist. */
   public static final long NO_REVISION = 0;
 
-  /** Most groups of a cluster. Every replica has all of them in memory. */
+  /**  Maximum number of groups per cluster. Every replica keeps all groups in memory.
+ */
   public static final int MAX_COUNT = 4096;
 
-  /** The header of a resent dead letter that has its original ID. */
+  /**  The header that carries the original ID of a resent dead letter.
+ */
   public static final String RESENT_FROM = "raftbroker-resent-from";
 
   private static final int FAIR_BUCKETS = 256;
@@ -46,7 +44,8 @@ public record Group(
     return group == null ? NO_REVISION : group.revision;
   }
 
-  /** Returns its subjects and patterns, as they were given. */
+  /**  Returns the group's subjects and patterns as configured.
+ */
   public List<String> subjects() {
     return settings.getSubjectsList();
   }
@@ -55,7 +54,8 @@ public record Group(
     return subjects().stream().map(SubjectPattern::accepted).toList();
   }
 
-  /** Returns separate ranges of names that contain all its subjects. */
+  /**  Returns non-overlapping name prefixes that cover all of the group's subjects.
+ */
   public List<String> prefixes() {
     return SubjectPattern.separate(patterns().stream().map(SubjectPattern::prefix));
   }
@@ -69,12 +69,14 @@ public record Group(
     return false;
   }
 
-  /** Returns how much it counts against a share: memory and matching time grow with patterns. */
+  /**  Returns the number of slots that the group counts against a share. Memory usage and matching time grow with the number of patterns.
+ */
   public int slots() {
     return buckets() == 1 ? subjects().size() : FAIR_GROUP_SLOTS;
   }
 
-  /** Returns the name of the tenant whose resources it uses: the owner of its first pattern. */
+  /**  Returns the name of the tenant that is charged for the group: the owner of its first pattern.
+ */
   public String tenant(Tenants tenants) {
     return subjects().isEmpty() ? "" : tenants.nameOf(SubjectPattern.accepted(subjects().get(0)));
   }
@@ -83,10 +85,8 @@ public record Group(
     return !settings.getUnordered();
   }
 
-  /**
-   * Returns the beginning of a subject's name up to the dot at the fairness depth; the whole name
-   * if it has no such dot.
-   */
+  /**  Returns the prefix of a subject name up to the dot at the fairness depth, or the whole name if it has no such dot.
+ */
   public String share(Subject subject) {
     int end = 0;
     for (int tokens = settings.getFairnessDepth(); tokens > 0; tokens--) {
@@ -98,23 +98,21 @@ public record Group(
     return subject.name().substring(0, end);
   }
 
-  /** Returns into how many parts its index of pending work is divided. */
+  /**  Returns the number of buckets in the group's pending-work index.
+ */
   public int buckets() {
     return settings.getFairnessDepth() == 0 ? 1 : FAIR_BUCKETS;
   }
 
-  /**
-   * Returns the part of the index that has a subject. Shares hash to buckets, so that a leader
-   * finds a small share beside a flood without knowing all shares (McKenney, Stochastic Fairness
-   * Queueing, 1990).
-   */
+  /**  Returns the index bucket of a subject. Shares are hashed to buckets, so that the leader can find a small share next to a large backlog without tracking every share (McKenney, Stochastic Fairness Queueing, 1990).
+ */
   public int bucket(Subject subject) {
     return Math.floorMod(share(subject).hashCode(), buckets());
   }
 
   /** Returns the delay after a failed attempt, in milliseconds, without jitter. */
   public long backoffMillis(int attempt) {
-    // A delay has at most 27 bits, so 32 more cannot overflow.
+    // A delay has at most 27 bits, so shifting it by 32 bits cannot overflow.
     return Math.min(
         settings.getRetryMaxMillis(), settings.getRetryMinMillis() << Math.min(attempt - 1, 32));
   }
@@ -123,13 +121,15 @@ public record Group(
     return new Group(name, changed, id, epoch, newRevision, createdAtMillis, startMillis, progress);
   }
 
-  /** Returns the group without its cursors, starting again at a time. */
+  /**  Returns a copy of the group that discards its cursors and restarts at the given time.
+ */
   public Group soughtTo(long millis, long newRevision) {
     return new Group(
         name, settings, id, newRevision, newRevision, createdAtMillis, millis, progress);
   }
 
-  /** Returns the group with the values that differ from shard to shard. */
+  /**  Returns a copy of the group with the given shard-specific values.
+ */
   public Group inShard(long ownStartMillis, Progress ownProgress) {
     return new Group(
         name, settings, id, epoch, revision, createdAtMillis, ownStartMillis, ownProgress);

@@ -2,9 +2,7 @@ package org.raftbroker.group;
 
 import java.util.Arrays;
 
-/**
- * The open ids of a cursor in rising order, each with its history. They share one array, because
- * every replica decodes them for each entry that touches the cursor.
+/**  A cursor's open IDs and their delivery state, in ascending order. They are packed into one array, because every replica decodes them for each entry that touches the cursor.
  */
 final class OpenIds {
   private static final int FIELDS = 4;
@@ -13,7 +11,8 @@ final class OpenIds {
   private long[] fields = NONE;
   private int size;
 
-  /** Makes room for so many ids at once. */
+  /**  Preallocates space for {@code capacity} IDs.
+ */
   void reserve(int capacity) {
     if (FIELDS * capacity > fields.length) {
       fields = Arrays.copyOf(fields, FIELDS * capacity);
@@ -44,7 +43,8 @@ final class OpenIds {
     return fields[FIELDS * index + 3];
   }
 
-  /** Returns the index of the first id that is at least this one; the size if there is none. */
+  /**  Returns the index of the first ID at or above {@code id}, or the size if there is none.
+ */
   int indexFrom(long id) {
     int low = 0;
     int high = size;
@@ -71,7 +71,8 @@ final class OpenIds {
     fields[at + 3] = open.token();
   }
 
-  /** Removes the ids from one index up to another, which is excluded. */
+  /**  Removes the IDs from index {@code from} (inclusive) to index {@code to} (exclusive).
+ */
   void remove(int from, int to) {
     System.arraycopy(fields, FIELDS * to, fields, FIELDS * from, FIELDS * (size - to));
     size -= to - from;

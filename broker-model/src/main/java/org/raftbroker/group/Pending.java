@@ -3,13 +3,9 @@ package org.raftbroker.group;
 import java.util.Arrays;
 import org.raftbroker.message.Subject;
 
-/**
- * An entry of the index of pending work: a group has unsettled messages in a subject. Entries are
- * ordered as their rows are.
- *
+/**  An entry in the pending-work index, which records that a group has unsettled messages in a subject. Entries sort in row key order.
  * @param bucket see {@link Group#bucket}
- * @param dueMillis no message is due earlier; since the Unix epoch. Settlements do not raise it,
- *     only a {@code SCHEDULE} step does
+ * @param dueMillis a lower bound on the messages' due times, since the Unix epoch. Only a {@code SCHEDULE} step raises it; settlements do not
  */
 public record Pending(long epoch, int bucket, long dueMillis, Subject subject)
     implements Comparable<Pending> {
@@ -23,7 +19,8 @@ public record Pending(long epoch, int bucket, long dueMillis, Subject subject)
     return new Pending(group.epoch(), group.bucket(subject), dueMillis, subject);
   }
 
-  /** Returns the place before all entries of a bucket. */
+  /**  Returns a position that sorts before all entries of a bucket.
+ */
   public static Pending start(long epoch, int bucket) {
     return new Pending(epoch, bucket, 0, NO_NAME);
   }

@@ -2,12 +2,8 @@ package org.raftbroker.group;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * How far a group has come in one shard. {@code GroupDescription} of the contract explains the
- * counts.
- *
- * @param searchedName the search for work in the subjects that are older than the group's epoch
- *     continues after this name; null if it is finished
+/**  A group's progress in one shard. The counters are documented at {@code GroupDescription} in the public API.
+ * @param searchedName the name after which the scan for pending work resumes, or null if the scan is complete. The scan covers subjects that predate the group's epoch
  */
 public record Progress(
     long backlog,

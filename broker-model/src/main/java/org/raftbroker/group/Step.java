@@ -5,18 +5,14 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**
- * One change of a group in one subject.
- *
- * @param attempt the attempt that ends; the step is refused if the message is at another one
- * @param toId the last id that a {@code SKIP} passes, that a {@code SUSPECT} concerns, or that a
- *     {@code SCHEDULE} knows of
+/**  A single change to a group's state in one subject.
+ * @param attempt the attempt that this step ends; the step is rejected if the message is at a different attempt
+ * @param toId the last ID that a {@code SKIP} skips, a {@code SUSPECT} covers, or a {@code SCHEDULE} has taken into account
  * @param dueMillis the time of the next attempt, since the Unix epoch
  * @param resentBytes for {@code RESEND}, the size of the dead letter
- * @param token for {@code HOLD}, that of the lease
- * @param reason what went wrong
- * @param deadLetter for {@code DEAD_LETTER}, with the content, because the message may have left
- *     the store
+ * @param token for {@code HOLD}, the lease token
+ * @param reason the failure reason
+ * @param deadLetter for {@code DEAD_LETTER}, the dead letter. It includes the content, because the message may no longer be in the store
  */
 public record Step(
     Kind kind,
@@ -29,33 +25,37 @@ public record Step(
     long token,
     String reason,
     @Nullable LogDeadLetter deadLetter) {
-  /** What a step does. */
+  /**  The type of a step.
+ */
   public enum Kind {
     ACK,
     /** Counts the attempt, and delays the next one. */
     RETRY,
     /** Delays the message without counting the attempt. */
     RELEASE,
-    /** Delays the message until the end of a durable lease, which alone may settle it. */
+    /**  Delays the message until a durable lease expires. Only that lease may settle the message.
+ */
     HOLD,
-    /**
-     * Delays the first message of a batch whose lease has ended without a settlement. Any message
-     * of the worker may be the cause, so the attempt does not count.
-     */
+    /**  Delays the first message of a batch whose lease has ended without a settlement. Any message that the worker held could be the cause, so the attempt does not count.
+ */
     SUSPECT,
     /** Like {@code SUSPECT}, but counts the attempt: the worker held nothing else. */
     EXPIRE,
     /** Settles the message and stores its dead letter. */
     DEAD_LETTER,
-    /** Passes ids that have no message (any more), or are before the group's start. */
+    /**  Skips IDs that have no stored message or that precede the group's start.
+ */
     SKIP,
-    /** Makes the id the next one, and forgets everything else. */
+    /**  Moves the cursor so that the given ID is next, and clears all other state.
+ */
     SEEK,
     /** Removes a dead letter. */
     DROP,
-    /** Removes a dead letter and makes its content a message of this group alone. */
+    /**  Removes a dead letter and redelivers its content to this group only.
+ */
     RESEND,
-    /** Sets the subject's time in the index of pending work. Does not change the cursor. */
+    /**  Sets the subject's due time in the pending-work index. Does not change the cursor.
+ */
     SCHEDULE
   }
 
@@ -106,22 +106,26 @@ public record Step(
     return new Step(Kind.SKIP, subject, fromId, 0, toId, 0, 0, 0, "", null);
   }
 
-  /** Returns a step of an administrator: {@code SEEK}, {@code DROP} or {@code RESEND}. */
+  /**  Returns an administrative step: {@code SEEK}, {@code DROP} or {@code RESEND}.
+ */
   public static Step of(Kind kind, Subject subject, long id) {
     return new Step(kind, subject, id, 0, 0, 0, 0, 0, "", null);
   }
 
-  /** Returns a {@code RESEND} that weighs as much as its letter. */
+  /**  Returns a {@code RESEND} step whose weight includes the size of the dead letter.
+ */
   public static Step resend(Subject subject, long id, int letterBytes) {
     return new Step(Kind.RESEND, subject, id, 0, 0, 0, letterBytes, 0, "", null);
   }
 
-  /** Returns whether it records a failure, with its reason. */
+  /**  Returns whether the step records a failure and its reason.
+ */
   public boolean isFailure() {
     return kind == Kind.RETRY || kind == Kind.SUSPECT || kind == Kind.EXPIRE;
   }
 
-  /** Returns an upper bound of its bytes in the log, and of the letter that it resends. */
+  /**  Returns an upper bound on the step's size in the log, including any dead letter that it resends.
+ */
   public int weight() {
     int letter = deadLetter == null ? 0 : deadLetter.getSerializedSize();
     return 56

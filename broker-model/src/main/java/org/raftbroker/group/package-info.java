@@ -1,7 +1,4 @@
-/**
- * Groups as the log and the store know them: their settings, how far they have come in each
- * subject, and the steps that change this. Pure. Workers and leases are not here: only a leader's
- * memory has them.
+/**  The replicated state of consumer groups: their settings, their position in each subject, and the steps that change it. Free of side effects. Workers and leases are not modeled here, because they exist only in the leader's memory.
  */
 @NullMarked
 package org.raftbroker.group;

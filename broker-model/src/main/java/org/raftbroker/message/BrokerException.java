@@ -6,15 +6,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.peer.PeerRefusal;
 
-/**
- * A refusal that the client receives: a reason for programs, a message for people that names the
- * input, the limit and the fix, and metadata, such as the first id for {@link
- * Reason#IDEMPOTENCY_KEY_REUSED}. Not for internal errors.
+/**  An error that is returned to the client. It carries a machine-readable reason, a human-readable message that states the input, the limit and the fix, and metadata, such as the original ID for {@link Reason#IDEMPOTENCY_KEY_REUSED}. Not used for internal errors.
  */
 public final class BrokerException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  /** Metadata key for the time until a retry, if it does not follow from the reason. */
+  /**  Metadata key for the retry delay, used when the reason does not imply a delay.
+ */
   public static final String RETRY_MILLIS = "retryMillis";
 
   private final Reason reason;
@@ -28,22 +26,21 @@ public final class BrokerException extends RuntimeException {
    * @param metadata shown to the client as {@code ErrorInfo.metadata}; keys in lowerCamelCase
    */
   public BrokerException(Reason reason, String message, Map<String, String> metadata) {
-    // Without a stack trace, so that a flood of bad requests stays cheap.
+    // Omit the stack trace, so that a flood of bad requests stays cheap.
     super(message, null, false, false);
     this.reason = reason;
     this.metadata = Map.copyOf(metadata);
   }
 
-  /** Returns why a future was refused; null if it failed for another cause. */
+  /**  Returns the reason for a future's failure, or null if the failure is not a broker error.
+ */
   public static @Nullable Reason reasonOf(Throwable failure) {
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
     return cause instanceof BrokerException refusal ? refusal.reason : null;
   }
 
-  /**
-   * Returns the refusal that another node has sent. A reason of a newer version counts as an
-   * outage.
-   */
+  /**  Decodes an error sent by a peer. An unknown reason from a newer version is treated as an outage.
+ */
   public static BrokerException of(PeerRefusal proto) {
     return new BrokerException(
         Stream.of(Reason.values())
@@ -53,10 +50,8 @@ public final class BrokerException extends RuntimeException {
         proto.getText());
   }
 
-  /**
-   * Returns the failure of a future as a refusal; one with another cause gets the reason {@code
-   * otherwise}.
-   */
+  /**  Converts a future's failure to a broker error. Other exception types get the reason {@code otherwise}.
+ */
   public static BrokerException of(Throwable failure, Reason otherwise) {
     Throwable cause =
         failure instanceof CompletionException && failure.getCause() != null
@@ -67,7 +62,8 @@ public final class BrokerException extends RuntimeException {
         : new BrokerException(otherwise, cause.getMessage() + "; retry later");
   }
 
-  /** Returns this refusal for another node, without its metadata. */
+  /**  Encodes this error for a peer, omitting the metadata.
+ */
   public PeerRefusal toProto() {
     return PeerRefusal.newBuilder()
         .setReason(reason.name())
@@ -75,10 +71,8 @@ public final class BrokerException extends RuntimeException {
         .build();
   }
 
-  /**
-   * Returns this refusal as futures pass it on. They would wrap it themselves, but with a stack
-   * trace, which costs more than the rest of a call.
-   */
+  /**  Wraps this error for propagation through futures. A future would otherwise create the wrapper with a stack trace, which costs more than the rest of the call.
+ */
   public CompletionException wrapped() {
     return new Wrapped(this);
   }

@@ -7,9 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.Checksum;
 
-/**
- * Passes bytes to a checksum without a copy. Java copies the bytes of a read-only buffer first,
- * which took a fifth of the memory that a node allocates.
+/**  Feeds bytes to a checksum without copying them. The JDK copies read-only buffers first, which accounted for a fifth of a node's allocations.
  */
 public final class ChecksumOutput extends ByteOutput {
   private final Checksum checksum;

@@ -1,8 +1,6 @@
 package org.raftbroker.message;
 
-/**
- * The subjects of one shard: those whose hash leaves the shard's number as its remainder. Pure.
- *
+/**  The subjects of one shard: those whose hash modulo {@code modulus} equals the shard number. Immutable.
  * @param number from 0 to {@code modulus - 1}
  */
 public record HashRange(int number, int modulus) {
@@ -29,11 +27,8 @@ public record HashRange(int number, int modulus) {
     return new HashRange(number + modulus, 2 * modulus);
   }
 
-  /**
-   * Divides a subject's hash: FNV-1a with MurmurHash3's finalizer. It spreads evenly and is the
-   * same in every version and on every node, which {@code String.hashCode} does not guarantee.
-   * Changing it would separate subjects from their messages.
-   */
+  /**  Returns a subject's hash modulo {@code modulus}. The hash is FNV-1a with MurmurHash3's finalizer. It is evenly distributed and stable across versions and nodes, which {@code String.hashCode} does not guarantee. Changing it would route subjects to shards that do not hold their messages.
+ */
   static int remainder(Subject subject, int modulus) {
     long hash = 0xcbf29ce484222325L;
     for (byte b : subject.utf8()) {

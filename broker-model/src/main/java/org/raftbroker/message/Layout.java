@@ -1,11 +1,8 @@
 package org.raftbroker.message;
 
-/**
- * Which shard has which subjects. Shards are split in the order of their numbers, and each split
- * adds the next number, so two counts describe everything (Litwin, Linear Hashing, 1980). Pure.
- *
- * @param first how many shards the cluster began with
- * @param count how many it has; at least {@code first}
+/**  The mapping from subjects to shards. Shards are split in numerical order, and each split adds the next shard number, so two counts define the mapping (Litwin, Linear Hashing, 1980). Immutable.
+ * @param first the initial shard count
+ * @param count the current shard count; at least {@code first}
  */
 public record Layout(int first, int count) {
   /** Each node keeps some threads and memory for every shard, even without a replica. */
@@ -22,7 +19,8 @@ public record Layout(int first, int count) {
     return new Layout(shards, shards);
   }
 
-  /** Returns the layout after the splits that lead to so many shards; never an earlier one. */
+  /**  Returns the layout after splitting to the given shard count. Never reduces the count.
+ */
   public Layout atLeast(int shards) {
     return shards > count ? new Layout(first, shards) : this;
   }
@@ -35,28 +33,33 @@ public record Layout(int first, int count) {
     return afterDoubling < count ? afterDoubling : afterDoubling - base(count);
   }
 
-  /** Returns the subjects of an existing shard. */
+  /**  Returns the hash range of an existing shard.
+ */
   public HashRange range(int shard) {
     int base = base(count);
     return new HashRange(shard, shard >= base || shard < count - base ? 2 * base : base);
   }
 
-  /** Returns the range whose split makes a shard, existing or not, that is not one of the first. */
+  /**  Returns the range that is split to create a shard. The shard need not exist yet, but must not be an initial shard.
+ */
   public HashRange parentOf(int shard) {
     return new HashRange(shard - base(shard), base(shard));
   }
 
-  /** Returns the count with which the doubling in progress ends, or else the next one. */
+  /**  Returns the shard count after the current doubling, or after the next doubling if none is in progress.
+ */
   public int doubled() {
     return 2 * base(count);
   }
 
-  /** Returns the count with which the doubling in progress ends, or else the present one. */
+  /**  Returns the shard count after the current doubling, or the current count if none is in progress.
+ */
   public int target() {
     return count == base(count) ? count : doubled();
   }
 
-  /** Returns the count after the last complete doubling on the way to so many shards. */
+  /**  Returns the shard count after the last complete doubling at or below {@code shards}.
+ */
   private int base(int shards) {
     return first * Integer.highestOneBit(shards / first);
   }

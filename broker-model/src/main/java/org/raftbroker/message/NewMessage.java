@@ -6,13 +6,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A message that has no id yet.
- *
- * @param expirationSeconds counted from the leader's acceptance; 0: never expires
- * @param idempotency how a repeated publish is recognised; null if it is not
- * @param expectedLastId the head that its subject must have; {@link #ANY_HEAD} for any
- * @param deliverAfterMillis for how long groups hold it back, counted from the leader's acceptance
+/**  A message that has not been assigned an ID yet.
+ * @param expirationSeconds the lifetime, measured from when the leader accepts the message; 0 for no expiration
+ * @param idempotency the deduplication key and window, or null for no deduplication
+ * @param expectedLastId the head that the subject must have, or {@link #ANY_HEAD} for no precondition
+ * @param deliverAfterMillis the delivery delay for groups, measured from when the leader accepts the message
  */
 public record NewMessage(
     Subject subject,
@@ -24,12 +22,14 @@ public record NewMessage(
     long deliverAfterMillis) {
   public static final long ANY_HEAD = -1;
 
-  /** The largest body that any configuration of a node allows. */
+  /**  The upper bound on a node's configurable body size limit.
+ */
   public static final int MAX_BODY_BYTES = 8 << 20;
 
   private static final int FEW_HEADERS = 32;
 
-  /** An estimate for a map entry and its two strings, without their characters. */
+  /**  The estimated overhead of a map entry and its two strings, excluding their characters.
+ */
   private static final int HEADER_BYTES = 128;
 
   public NewMessage {
@@ -40,7 +40,8 @@ public record NewMessage(
             : Collections.unmodifiableMap(new TreeMap<>(headers));
   }
 
-  /** Creates a message without a condition and a delay. */
+  /**  Creates a message with no precondition and no delivery delay.
+ */
   public NewMessage(
       Subject subject,
       ByteString body,
@@ -53,7 +54,8 @@ public record NewMessage(
   /** A char of a Java string takes at most this many bytes in UTF-8. */
   public static final int UTF8_BYTES_PER_CHAR = 3;
 
-  /** Returns an upper bound of its bytes in the log, close enough to limit memory as well. */
+  /**  Returns an upper bound on the message's size in the log, which is also accurate enough for memory accounting.
+ */
   public int weight() {
     int chars = subject.name().length();
     for (Map.Entry<String, String> header : headers.entrySet()) {
@@ -65,7 +67,8 @@ public record NewMessage(
     return body.size() + UTF8_BYTES_PER_CHAR * chars + HEADER_BYTES * headers.size() + 64;
   }
 
-  /** Returns this message with a body that does not refer to a larger buffer. */
+  /**  Returns a copy of this message whose body does not retain a larger buffer.
+ */
   public NewMessage withCopiedBody() {
     return new NewMessage(
         subject,
@@ -89,6 +92,7 @@ public record NewMessage(
         deliverAfterMillis);
   }
 
-  /** A publisher's own name for a publish; a repeat within the window is recognised. */
+  /**  A publisher-chosen key. Publishes that repeat the key within the window are deduplicated.
+ */
   public record Idempotency(String key, int windowSeconds) {}
 }

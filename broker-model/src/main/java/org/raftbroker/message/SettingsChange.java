@@ -4,7 +4,8 @@ import static java.util.Objects.requireNonNullElse;
 
 import org.jspecify.annotations.Nullable;
 
-/** New values for some settings of a subject; null leaves a setting unchanged. */
+/**  A partial update of subject settings. A null value leaves the setting unchanged.
+ */
 public record SettingsChange(
     @Nullable Integer defaultExpirationSeconds,
     @Nullable Integer maxBodyBytes,

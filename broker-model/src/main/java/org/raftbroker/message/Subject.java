@@ -12,12 +12,9 @@ public final class Subject implements Comparable<Subject> {
 
   private final String name;
 
-  /**
-   * Checks a name that a client sent.
-   *
-   * @throws BrokerException {@link Reason#SUBJECT_INVALID}, {@link Reason#WILDCARD_NOT_ALLOWED} or
-   *     {@link Reason#SUBJECT_RESERVED}, naming what is wrong and where
-   */
+  /**  Validates a client-supplied name.
+ * @throws BrokerException {@link Reason#SUBJECT_INVALID}, {@link Reason#WILDCARD_NOT_ALLOWED} or {@link Reason#SUBJECT_RESERVED}, describing the problem and its position
+ */
   public Subject(String name) {
     this(name, true);
   }
@@ -29,11 +26,8 @@ public final class Subject implements Comparable<Subject> {
     this.name = name;
   }
 
-  /**
-   * Returns a subject whose name a node has accepted before, read from the log, a store or a peer.
-   * The name is not checked again: which characters are allowed depends on the Unicode version of
-   * the running Java, and every node must take what one node has accepted.
-   */
+  /**  Returns a subject for an already validated name from the log, a store or a peer. The name is not validated again, because the allowed characters depend on the JVM's Unicode version, and every node must accept a name that any node has accepted.
+ */
   public static Subject accepted(String name) {
     return new Subject(name, false);
   }
@@ -66,7 +60,8 @@ public final class Subject implements Comparable<Subject> {
     return name;
   }
 
-  /** Returns whether a quick check finds the name valid, as for most names: plain ASCII. */
+  /**  Returns whether the name passes the fast-path validation for plain ASCII, as most names do.
+ */
   private static boolean isPlain(String name) {
     int length = name.length();
     if (length > MAX_BYTES) {
@@ -132,8 +127,8 @@ public final class Subject implements Comparable<Subject> {
     }
     return switch (Character.getType(codePoint)) {
       case Character.CONTROL,
-          Character.FORMAT, // zero-width and bidi controls: two subjects that look the same
-          Character.SURROGATE, // half a pair: not UTF-8
+          Character.FORMAT, // zero-width and bidi controls allow look-alike subjects
+          Character.SURROGATE, // an unpaired surrogate is not valid UTF-8
           Character.UNASSIGNED,
           Character.LINE_SEPARATOR,
           Character.PARAGRAPH_SEPARATOR,

@@ -22,7 +22,8 @@ public final class SubjectPattern {
     this.text = text;
   }
 
-  /** Checks a pattern that a client sent; throws a {@link BrokerException} as for a subject. */
+  /**  Validates a client-supplied pattern. Throws the same kind of {@link BrokerException} as subject validation.
+ */
   public static SubjectPattern of(String text) {
     String example = text.replaceAll("(?<![^.])(\\*(?![^.])|>\\z)", "_");
     if (example.contains("*") || example.contains(">")) {
@@ -36,7 +37,8 @@ public final class SubjectPattern {
     return new SubjectPattern(text);
   }
 
-  /** Returns a pattern that a node has accepted before; see {@link Subject#accepted}. */
+  /**  Returns a pattern that has already been validated; see {@link Subject#accepted}.
+ */
   public static SubjectPattern accepted(String text) {
     return new SubjectPattern(text);
   }
@@ -46,7 +48,8 @@ public final class SubjectPattern {
     return new SubjectPattern(subject.name());
   }
 
-  /** Returns whether every subject of {@code other} is one of this pattern. Allocates nothing. */
+  /**  Returns whether this pattern matches every subject that {@code other} matches. Does not allocate.
+ */
   public boolean covers(SubjectPattern other) {
     String name = other.text;
     int at = 0;
@@ -87,11 +90,9 @@ public final class SubjectPattern {
     return covers(only(subject));
   }
 
-  /**
-   * Returns the pattern for those of its subjects that start with a prefix.
-   *
-   * @param prefix empty, or whole tokens with a trailing dot; at least one subject must have it
-   */
+  /**  Narrows this pattern to the subjects that start with a prefix.
+ * @param prefix empty, or whole tokens with a trailing dot; at least one matching subject must start with it
+ */
   public SubjectPattern within(String prefix) {
     int at = 0;
     for (int i = 0; i < prefix.length() && text.charAt(at) != '>'; i++) {
@@ -102,15 +103,14 @@ public final class SubjectPattern {
     return new SubjectPattern(prefix + text.substring(at));
   }
 
-  /** Returns whether a text has a wildcard, so that it cannot be a subject. */
+  /**  Returns whether a string contains a wildcard, and therefore cannot be a subject.
+ */
   public static boolean hasWildcard(String text) {
     return text.indexOf('*') >= 0 || text.indexOf('>') >= 0;
   }
 
-  /**
-   * Returns the fewest prefixes such that each given text begins with one of them, sorted by their
-   * UTF-8 bytes.
-   */
+  /**  Returns the minimal set of prefixes that covers all given prefixes, sorted by UTF-8 bytes.
+ */
   public static List<String> separate(Stream<String> prefixes) {
     List<String> separate = new ArrayList<>();
     prefixes
@@ -124,7 +124,8 @@ public final class SubjectPattern {
     return separate;
   }
 
-  /** Returns the text before the first wildcard, with which all its subjects begin. */
+  /**  Returns the literal prefix before the first wildcard, which all matching subjects share.
+ */
   public String prefix() {
     int star = text.indexOf('*');
     int end = star >= 0 ? star : text.indexOf('>');

@@ -1,14 +1,11 @@
 package org.raftbroker.message;
 
-/**
- * The settings of one subject, in addition to the limits that nodes have for all subjects. 0 always
- * means that nothing is set.
- *
+/**  Per-subject settings, which apply in addition to the node-wide limits. A value of 0 means unset.
  * @param defaultExpirationSeconds for messages without an expiration of their own
- * @param maxBodyBytes longer bodies are refused
+ * @param maxBodyBytes longer bodies are rejected
  * @param maxMessages only this many of the newest messages are kept
  * @param maxAgeSeconds older messages are removed
- * @param maxBytes only the newest messages are kept, up to about this many bytes together
+ * @param maxBytes only the newest messages are kept, up to about this many bytes in total
  */
 public record SubjectSettings(
     int defaultExpirationSeconds,
@@ -18,7 +15,8 @@ public record SubjectSettings(
     long maxBytes) {
   public static final SubjectSettings DEFAULT = new SubjectSettings(0, 0, 0, 0, 0);
 
-  /** Returns these settings, with those of {@code other} wherever nothing is set. */
+  /**  Returns these settings, with unset values taken from {@code other}.
+ */
   public SubjectSettings orElse(SubjectSettings other) {
     return new SubjectSettings(
         defaultExpirationSeconds == 0 ? other.defaultExpirationSeconds : defaultExpirationSeconds,

@@ -1,7 +1,4 @@
-/**
- * The vocabulary of all other packages: a subject, a message without an id, a message with one, and
- * why a request is refused. Depends on the JDK, {@code ByteString} and the wire form of a message;
- * on no stores, no Raft, no transport.
+/**  The core types shared by all other packages: subjects, new and stored messages, and error reasons. Depends only on the JDK, {@code ByteString} and the message wire format, not on storage, Raft or transport.
  */
 @NullMarked
 package org.raftbroker.message;

@@ -5,12 +5,10 @@ import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.proto.log.LogRetentionPolicy;
 import org.raftbroker.proto.log.LogSettings;
 
-/**
- * What the subjects of a pattern keep.
- *
+/**  The retention rules for the subjects that match a pattern.
  * @param limits apply wherever a subject has no setting of its own
  * @param removeSettled whether a message is removed once all groups have settled it
- * @param forgetAfterSeconds for how long an empty subject keeps its rows; 0: for ever
+ * @param forgetAfterSeconds how long an empty subject keeps its rows; 0 for no limit
  */
 public record RetentionPolicy(
     SubjectPattern subjects,

@@ -1,4 +1,5 @@
-/** Retention policies as the log and the store know them. Pure. */
+/**  The replicated state of retention policies. Free of side effects.
+ */
 @NullMarked
 package org.raftbroker.retention;
 

@@ -20,12 +20,14 @@ public final class BackgroundTasks {
     this.nanoClock = nanoClock;
   }
 
-  /** Registers a task of the node. From now on, it must finish a step regularly. */
+  /**  Registers a node-level task, which must then complete steps regularly.
+ */
   public BackgroundTask register(String name) {
     return add(new BackgroundTask(name, name, this));
   }
 
-  /** Registers a task of one shard. From now on, it must finish a step regularly. */
+  /**  Registers a per-shard task, which must then complete steps regularly.
+ */
   public BackgroundTask register(String name, int shard) {
     return add(new BackgroundTask(name, name + " of shard " + shard, this));
   }
@@ -52,7 +54,8 @@ public final class BackgroundTasks {
     return all.stream().flatMap(task -> Stream.ofNullable(task.problem())).toList();
   }
 
-  /** Logs problems and recoveries. Call it regularly, on a thread that never blocks. */
+  /**  Logs problems and recoveries. Must be called regularly, on a thread that never blocks.
+ */
   public void logProblems() {
     all.forEach(BackgroundTask::logProblem);
   }

@@ -8,35 +8,35 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Runs tasks, and is the only source of elapsed time and of randomness for the code that receives
- * it. A seed can therefore replay that code (as in FoundationDB's simulation; Zhou et al., SIGMOD
- * 2021).
- *
- * <p>With one thread, tasks that {@link #execute} accepts run in call order. An exception of a task
- * is reported as a defect, and does not affect other tasks. After {@link #close}, tasks are
- * dropped. Any thread; nothing blocks.
+/**  Runs tasks, and is the only source of elapsed time and of randomness for the code that uses it. That code can therefore be replayed deterministically from a seed (as in FoundationDB's simulation; Zhou et al., SIGMOD 2021). 
+ * <p>With one thread, tasks passed to {@link #execute} run in submission order. An exception thrown by a task is reported as a bug, and does not affect other tasks. After {@link #close}, tasks are dropped. Thread-safe and non-blocking.
  */
 public interface Scheduler extends Executor, AutoCloseable {
-  /** A task that runs later. */
+  /**  A handle to a scheduled task.
+ */
   interface Timer {
-    /** Prevents the runs that have not begun. */
+    /**  Cancels all runs that have not started.
+ */
     void cancel();
   }
 
-  /** Returns nanoseconds since an arbitrary moment. Only differences have a meaning. */
+  /**  Returns nanoseconds since an arbitrary origin. Only differences are meaningful.
+ */
   long nanoTime();
 
-  /** Returns random numbers for the calling thread. Not for secrets. */
+  /**  Returns a random generator for the calling thread. Not cryptographically secure.
+ */
   RandomGenerator random();
 
   /** Runs a task once, after at least this delay. */
   Timer schedule(Duration delay, Runnable task);
 
-  /** Returns a scheduler with the same time and its own threads, which the caller must close. */
+  /**  Returns a scheduler with the same clock and its own threads, which the caller must close.
+ */
   Scheduler fork(String name, int threads);
 
-  /** Drops the waiting tasks and interrupts the running ones, without waiting for them. */
+  /**  Discards queued tasks and interrupts running tasks, without awaiting termination.
+ */
   @Override
   void close();
 
@@ -50,10 +50,8 @@ public interface Scheduler extends Executor, AutoCloseable {
     every(delay, period, () -> task.run(step));
   }
 
-  /**
-   * Runs a task after a delay, and again a period after the end of each run, even a failed one.
-   * Work that lasts as long as the node must run as a {@link BackgroundTask}; see {@link #repeat}.
-   */
+  /**  Runs a task after an initial delay, and then with a fixed delay between runs, even after a failure. Work that continues for the node's lifetime must run as a {@link BackgroundTask}; see {@link #repeat}.
+ */
   default Timer every(Duration delay, Duration period, Runnable task) {
     AtomicBoolean cancelled = new AtomicBoolean();
     schedule(

@@ -11,10 +11,8 @@ import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The scheduler of a real node.
- *
- * @param threads for example an event loop; must reject tasks only after its shutdown
+/**  The production scheduler.
+ * @param threads the executor, for example an event loop; must reject tasks only after its shutdown
  */
 public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks tasks)
     implements Scheduler {
@@ -24,7 +22,8 @@ public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks 
     this(threads, new BackgroundTasks(System::nanoTime));
   }
 
-  /** Returns a scheduler with daemon threads of this name, which start with its first tasks. */
+  /**  Returns a scheduler whose daemon threads have the given name and start lazily.
+ */
   public static Scheduler create(String name, int threads) {
     return new SystemScheduler(pool(name, threads));
   }
@@ -71,7 +70,8 @@ public record SystemScheduler(ScheduledExecutorService threads, BackgroundTasks 
     }
   }
 
-  /** Reports a failure, which the executor would hide in a future. */
+  /**  Runs a task and reports any failure, which the executor would otherwise swallow in a future.
+ */
   private void run(Runnable task) {
     try {
       task.run();

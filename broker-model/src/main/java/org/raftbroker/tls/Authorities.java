@@ -11,7 +11,8 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
-/** Certificate authorities that are trusted for one purpose. Any thread. */
+/**  Certificate authorities that are trusted for one purpose. Thread-safe.
+ */
 public final class Authorities {
   private final X509TrustManager trust;
 
@@ -30,12 +31,14 @@ public final class Authorities {
     }
   }
 
-  /** Returns a context for clients that trust only these authorities and have no certificate. */
+  /**  Returns a client context that trusts only these CAs and presents no certificate.
+ */
   public SSLContext context() {
     return context(new KeyManager[0], trust);
   }
 
-  /** Returns a context for clients that trust only these authorities and present a certificate. */
+  /**  Returns a client context that trusts only these CAs and presents the given certificate.
+ */
   public SSLContext context(Pem certificate, Pem key) throws IOException {
     X509Certificate[] chain = certificate.certificates();
     OwnCertificate own = new OwnCertificate();
@@ -53,11 +56,10 @@ public final class Authorities {
     }
   }
 
-  /**
-   * Requires a chain that one of the authorities signed, is valid now, and may open connections.
-   */
+  /**  Verifies that a chain is signed by one of the CAs, is currently valid, and permits client authentication.
+ */
   void check(X509Certificate[] chain) throws CertificateException {
-    chain[0].checkValidity(); // first, because its error names the date
+    chain[0].checkValidity(); // checked first, because its error includes the date
     trust.checkClientTrusted(chain, "UNKNOWN");
   }
 }

@@ -6,7 +6,8 @@ import java.security.cert.X509Certificate;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedTrustManager;
 
-/** Decides in a handshake whether to accept the other end's chain. Host names are ignored. */
+/**  A trust manager that verifies the peer's certificate chain during a handshake. Host names are ignored.
+ */
 final class CertificateCheck extends X509ExtendedTrustManager {
   private final Rule rule;
 
@@ -52,7 +53,8 @@ final class CertificateCheck extends X509ExtendedTrustManager {
     checkWithoutResumption(chain, engine);
   }
 
-  /** Forbids to resume the session: it would keep this certificate, even after its renewal. */
+  /**  Verifies the chain and disables session resumption, which would keep using this certificate after its renewal.
+ */
   private void checkWithoutResumption(X509Certificate[] chain, SSLEngine engine)
       throws CertificateException {
     rule.check(chain);
@@ -61,6 +63,6 @@ final class CertificateCheck extends X509ExtendedTrustManager {
 
   @Override
   public X509Certificate[] getAcceptedIssuers() {
-    return new X509Certificate[0]; // they can change, so the handshake names none
+    return new X509Certificate[0]; // the CAs can change, so the handshake advertises none
   }
 }

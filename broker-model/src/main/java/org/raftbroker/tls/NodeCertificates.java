@@ -17,12 +17,11 @@ import javax.net.ssl.SSLSession;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A node's certificate and the authorities that it trusts, as their files last had them. Any
- * thread.
+/**  A node's certificate and trusted CAs, as last loaded from their files. Thread-safe.
  */
 public final class NodeCertificates {
-  /** The types of subject alternative names, best first: URI, DNS name, e-mail (RFC 5280). */
+  /**  Subject alternative name types in order of preference: URI, DNS name, e-mail (RFC 5280).
+ */
   private static final List<Integer> NAME_TYPES = List.of(6, 2, 1);
 
   private final String nodeId;
@@ -37,14 +36,11 @@ public final class NodeCertificates {
   private record Loaded(
       Texts texts, Authorities nodes, @Nullable Authorities clients, Instant expires) {}
 
-  /**
-   * Reads the files.
-   *
-   * @param directory has {@code tls.crt}, {@code tls.key}, and the nodes' authorities in {@code
-   *     ca.crt}
-   * @param clientAuthorities null if no certificates of clients are accepted
-   * @throws IOException if a file cannot be used, or other nodes would refuse the certificate
-   */
+  /**  Reads the files.
+ * @param directory contains {@code tls.crt}, {@code tls.key}, and the node CAs in {@code ca.crt}
+ * @param clientAuthorities null if client certificates are not accepted
+ * @throws IOException if a file cannot be used, or other nodes would reject the certificate
+ */
   public NodeCertificates(
       String cluster, String nodeId, Path directory, @Nullable Path clientAuthorities)
       throws IOException {
@@ -55,11 +51,9 @@ public final class NodeCertificates {
     this.loaded = load(read());
   }
 
-  /**
-   * Uses the files for new connections if their content has changed, and returns whether it has.
-   *
-   * @throws IOException as the constructor does; the earlier files then stay in use
-   */
+  /**  Reloads the files for new connections, and returns whether their content changed.
+ * @throws IOException in the same cases as the constructor; the previous certificates remain in use
+ */
   public synchronized boolean reload() throws IOException {
     Texts now = read();
     if (now.equals(loaded.texts)) {
@@ -99,7 +93,8 @@ public final class NodeCertificates {
     return loaded.expires;
   }
 
-  /** Verifies the certificate of a connection's other end; null if it has none. */
+  /**  Verifies the peer's certificate and returns its identity, or null if the peer has no certificate.
+ */
   public @Nullable PeerIdentity holder(SSLSession session) throws CertificateException {
     try {
       Certificate[] chain = session.getPeerCertificates();
@@ -109,7 +104,8 @@ public final class NodeCertificates {
     }
   }
 
-  /** Verifies a chain, and returns whom its first certificate names. */
+  /**  Verifies a chain and returns the identity in its leaf certificate.
+ */
   public PeerIdentity holder(X509Certificate[] chain) throws CertificateException {
     Loaded now = loaded;
     return holder(chain, now.nodes, now.clients);
@@ -151,22 +147,26 @@ public final class NodeCertificates {
     }
   }
 
-  /** Returns what presents this node's newest certificate. */
+  /**  Returns a key manager that presents this node's latest certificate.
+ */
   public KeyManager own() {
     return own;
   }
 
-  /** Returns what accepts every certificate that has a {@link PeerIdentity}. */
+  /**  Returns a trust manager that accepts every certificate that has a {@link PeerIdentity}.
+ */
   public TrustManager anyHolder() {
     return new CertificateCheck(this::holder);
   }
 
-  /** Returns what accepts only the certificate of one node. */
+  /**  Returns a trust manager that accepts only the given node.
+ */
   public TrustManager only(String id) {
     return new CertificateCheck(chain -> requireNode(holder(chain), id));
   }
 
-  /** Returns a new context. It resumes no earlier session, whose certificates may be outdated. */
+  /**  Returns a new context, which cannot resume earlier sessions with possibly outdated certificates.
+ */
   public SSLContext context() {
     return Authorities.context(new KeyManager[] {own}, anyHolder());
   }

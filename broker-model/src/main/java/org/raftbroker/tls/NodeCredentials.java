@@ -4,12 +4,9 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * How a node identifies itself to other nodes.
- *
- * @param certificates null in a cluster without security, whose nodes believe each other's names
- * @param clusterId tells clusters with the same name apart, such as a restored one and its
- *     original; returns an empty text until this node knows it
+/**  The credentials with which a node identifies itself to its peers.
+ * @param certificates null in an unsecured cluster, where nodes trust each other's claimed names
+ * @param clusterId distinguishes clusters with the same name, such as a restored cluster and its original; supplies an empty string until this node knows the ID
  */
 public record NodeCredentials(
     String cluster,
@@ -17,7 +14,8 @@ public record NodeCredentials(
     @Nullable NodeCertificates certificates,
     Supplier<String> clusterId,
     ClusterSightings sightings) {
-  /** Creates the credentials of a node that does not know its cluster's id. */
+  /**  Creates the credentials of a node that does not know its cluster's ID.
+ */
   public NodeCredentials(String cluster, String id, @Nullable NodeCertificates certificates) {
     this(cluster, id, certificates, () -> "", new ClusterSightings(System::nanoTime));
   }
@@ -26,13 +24,15 @@ public record NodeCredentials(
     return new NodeCredentials(cluster, id, certificates, known, sightings);
   }
 
-  /** Returns whether an id is of another cluster; false while one of the two ids is unknown. */
+  /**  Returns whether an ID belongs to a different cluster. Returns false while either ID is unknown.
+ */
   public boolean isForeign(String otherClusterId) {
     String own = clusterId.get();
     return !own.isEmpty() && !otherClusterId.isEmpty() && !own.equals(otherClusterId);
   }
 
-  /** Returns the explanation why this node refuses one whose cluster id {@link #isForeign}. */
+  /**  Returns the error message for rejecting a node whose cluster ID {@link #isForeign}.
+ */
   public String whyForeign(String otherNodeId, String otherClusterId) {
     return String.format(
         "%s has the data of cluster %s, but %s of cluster %s; stop the node of the wrong cluster,"
@@ -48,12 +48,14 @@ public record NodeCredentials(
         .toList();
   }
 
-  /** Returns the name that this node tells others, which is also the URI in its certificate. */
+  /**  Returns the name that this node presents to its peers, which is also the URI in its certificate.
+ */
   public String name() {
     return prefix() + id;
   }
 
-  /** Returns the id in another node's name; null if it is not a name of this cluster. */
+  /**  Extracts the node ID from a peer's name. Returns null if the name does not belong to this cluster.
+ */
   public @Nullable String idIn(String name) {
     return name.startsWith(prefix()) ? name.substring(prefix().length()) : null;
   }

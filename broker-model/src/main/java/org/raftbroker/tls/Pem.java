@@ -18,7 +18,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.raftbroker.config.Secret;
 
-/** The text of a file with certificates or a private key (RFC 7468). Errors name the file. */
+/**  The contents of a PEM file with certificates or a private key (RFC 7468). Errors include the file name.
+ */
 public record Pem(Path file, Secret text) {
   private static final Pattern KEY = Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END");
 
@@ -29,7 +30,8 @@ public record Pem(Path file, Secret text) {
     return new Pem(file, new Secret(Files.readString(file, StandardCharsets.ISO_8859_1)));
   }
 
-  /** Returns at least one certificate, in the order of the file. */
+  /**  Returns the certificates in file order. The result is never empty.
+ */
   public X509Certificate[] certificates() throws IOException {
     try {
       return certificates(text.reveal());
@@ -38,7 +40,8 @@ public record Pem(Path file, Secret text) {
     }
   }
 
-  /** Returns at least one certificate, in the order of the text. */
+  /**  Parses the certificates in order of appearance. The result is never empty.
+ */
   public static X509Certificate[] certificates(String text) throws CertificateException {
     X509Certificate[] found =
         CertificateFactory.getInstance("X.509")

@@ -1,4 +1,5 @@
-/** Certificates: how they are read, renewed and checked, and which node they name. */
+/**  Loading, renewal and verification of certificates, and their mapping to node identities.
+ */
 @NullMarked
 package org.raftbroker.tls;
 

@@ -5,9 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/**
- * A configuration section with the values of a map. Durations have the ISO format that {@link
- * Duration} parses.
+/**  A configuration section backed by a map. Durations use the ISO format that {@link Duration} parses.
  */
 public final class MapSection implements ConfigSection {
   private final Map<String, String> values;
@@ -17,7 +15,8 @@ public final class MapSection implements ConfigSection {
     this.values = Map.copyOf(values);
   }
 
-  /** Returns the problems that the reader found, each with its key first. */
+  /**  Returns the recorded problems, each prefixed with its key.
+ */
   public List<String> problems() {
     return List.copyOf(problems);
   }

@@ -21,7 +21,7 @@ class UnitsTest {
     "1024MiB, 1073741824, 1GiB",
     "8388607TiB, 9223370937343148032, 8388607TiB",
   })
-  void sizesAreReadAndWritten(String text, long bytes, String formatted) {
+  void parsesAndFormatsSizes(String text, long bytes, String formatted) {
     assertThat(Units.bytes(text)).contains(bytes);
     assertThat(Units.format(bytes)).isEqualTo(formatted);
     assertThat(Units.bytes(formatted)).contains(bytes);
@@ -45,7 +45,7 @@ class UnitsTest {
         "9999999999999999999",
         "\u0661"
       })
-  void anythingElseIsNoSize(String text) {
+  void rejectsInvalidSizes(String text) {
     assertThat(Units.bytes(text)).isEmpty();
   }
 
@@ -64,7 +64,7 @@ class UnitsTest {
     "7d, 604800000, 7d",
     "0, 0, 0ms",
   })
-  void lengthsOfTimeAreReadAndWritten(String text, long millis, String formatted) {
+  void parsesAndFormatsDurations(String text, long millis, String formatted) {
     Duration duration = Duration.ofMillis(millis);
 
     assertThat(Units.duration(text)).contains(duration);
@@ -75,7 +75,7 @@ class UnitsTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"", "10", "-1s", "1.5s", "1 min", "10S", "1w", "1000000000d", "PT10S", "s"})
-  void anythingElseIsNoLengthOfTime(String text) {
+  void rejectsInvalidDurations(String text) {
     assertThat(Units.duration(text)).isEmpty();
   }
 }

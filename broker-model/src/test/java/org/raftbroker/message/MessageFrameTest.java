@@ -17,7 +17,7 @@ final class MessageFrameTest {
   private static final Subject ORDERS = new Subject("orders");
 
   @Test
-  void everyFrameIsReadByTheGeneratedClassAsTheMessageThatWasWritten() {
+  void generatedClassDecodesEveryFrameCorrectly() {
     RandomMessages.forEachSeed(
         2_000,
         random -> {
@@ -50,7 +50,7 @@ final class MessageFrameTest {
   }
 
   @Test
-  void theOrderInWhichHeadersWereGivenDoesNotReachTheFrame() {
+  void encodingIsIndependentOfHeaderOrder() {
     Map<String, String> rising = new LinkedHashMap<>();
     Map<String, String> falling = new LinkedHashMap<>();
     for (int i = 0; i < 20; i++) {
@@ -62,13 +62,13 @@ final class MessageFrameTest {
     byte[] other = MessageFrame.encode(withHeaders(falling), 1, 1, 0, 0, 0);
 
     assertThat(one).isEqualTo(other);
-    // Map.copyOf iterates in a different order in each process. The frame has its headers in the
-    // order of their names.
+    // Map.copyOf iterates in a different order in each process. The frame sorts its headers by
+    // name.
     assertThat(new String(one, StandardCharsets.UTF_8)).containsSubsequence("h0", "h1", "h10");
   }
 
   @Test
-  void theChecksumRunsOverPreviousChecksumIdAndBody() {
+  void checksumCoversPreviousChecksumIdAndBody() {
     RandomMessages.forEachSeed(
         500,
         random -> {
@@ -119,7 +119,7 @@ final class MessageFrameTest {
   }
 
   @Test
-  void headersAreReadBack() {
+  void headersRoundTrip() {
     Map<String, String> headers = Map.of("b", "2", "a", "1", "empty", "");
 
     assertThat(MessageFrame.headers(MessageFrame.encode(withHeaders(headers), 5, 1, 2, 4, 7)))

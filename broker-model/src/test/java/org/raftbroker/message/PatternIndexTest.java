@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class PatternIndexTest {
   @Test
-  void findsWhatComparingEveryPatternFinds() {
+  void matchesBruteForceSearch() {
     List<SubjectPattern> patterns =
         Stream.of(">", "*", "a", "a.b", "a.*", "a.>", "*.b", "a.*.c", "a.b.>", "ab.>")
             .map(SubjectPattern::of)

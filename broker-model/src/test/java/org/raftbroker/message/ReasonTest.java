@@ -8,13 +8,13 @@ import org.raftbroker.proto.peer.PeerRefusal;
 
 class ReasonTest {
   @Test
-  void nodesRetryOnlyWhatAnotherReplicaOrLeaderMayServe() {
+  void onlyOutagesAreRetryable() {
     assertThat(Stream.of(Reason.values()).filter(Reason::isOutage))
         .containsExactlyInAnyOrder(Reason.NO_QUORUM, Reason.TIMED_OUT, Reason.REPLICA_UNAVAILABLE);
   }
 
   @Test
-  void aReasonOfANewerVersionIsAnOutage() {
+  void unknownReasonIsTreatedAsOutage() {
     PeerRefusal refusal = PeerRefusal.newBuilder().setReason("NOT_INVENTED_YET").build();
 
     assertThat(BrokerException.of(refusal).reason().isOutage()).isTrue();

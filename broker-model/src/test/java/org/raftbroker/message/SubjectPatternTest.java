@@ -15,12 +15,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class SubjectPatternTest {
   @ParameterizedTest
   @ValueSource(strings = {"", "a*", "*a.b", "a.>.b", "a>", "**", "a..*", "$a.>", "a b", ">\n"})
-  void refusesWhatIsNoPattern(String text) {
+  void rejectsInvalidPatterns(String text) {
     assertThatThrownBy(() -> SubjectPattern.of(text)).isInstanceOf(BrokerException.class);
   }
 
   @Test
-  void coversAndOverlapsAnotherPatternAsTheirSubjectsDo() {
+  void coversAndOverlapsAgreeWithSubjectMatching() {
     List<String> subjects = upTo(4, List.of("a", "ab", "other"));
     Map<String, List<String>> matched = new HashMap<>();
     for (String pattern : upTo(3, List.of("a", "ab", "*", ">"))) {

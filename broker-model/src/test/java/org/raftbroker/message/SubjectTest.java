@@ -25,7 +25,7 @@ final class SubjectTest {
         "a.${jndi:ldap://localhost/x}",
         "e\u0301", // a combining accent is part of a letter, not invisible
       })
-  void whatTheGrammarAllowsIsKeptVerbatim(String name) {
+  void preservesValidNamesVerbatim(String name) {
     Subject subject = new Subject(name);
 
     assertThat(subject.name()).isEqualTo(name);
@@ -46,19 +46,19 @@ final class SubjectTest {
   }
 
   @Test
-  void anErrorNeverRepeatsAMegabyte() {
+  void errorMessageTruncatesLongNames() {
     assertThat(refusal("x".repeat(1 << 20)).getMessage()).hasSizeLessThan(200);
     assertThat(refusal("a.".repeat(1_000_000) + "a").getMessage()).hasSizeLessThan(200);
   }
 
   @Test
-  void anEmptySubjectIsToldHowOneLooks() {
+  void emptySubjectErrorDescribesValidFormat() {
     assertThat(refusal("").reason()).isEqualTo(Reason.SUBJECT_INVALID);
     assertThat(refusal("").getMessage()).contains("empty").contains("orders.created");
   }
 
   @Test
-  void anEmptyTokenIsNamedByItsPlace() {
+  void emptyTokenErrorReportsItsPosition() {
     assertThat(refusal("a..b").getMessage()).contains("\"a..b\"").contains("at character 3;");
     assertThat(refusal(".a").getMessage()).contains("empty token at character 1;");
     assertThat(refusal("a.").getMessage()).contains("empty token at character 3;");
@@ -92,7 +92,7 @@ final class SubjectTest {
         "a\u0378b", // not assigned
         "'; DROP TABLE subjects;--",
       })
-  void invisibleAndWhiteCharactersAreRefusedAndNotRepeatedRaw(String name) {
+  void rejectsInvisibleAndWhitespaceCharactersWithoutEchoingThem(String name) {
     BrokerException refusal = refusal(name);
 
     assertThat(refusal.reason()).isEqualTo(Reason.SUBJECT_INVALID);
@@ -106,14 +106,14 @@ final class SubjectTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"*", ">", "orders.>", "orders.*.x", "a*b"})
-  void wildcardsAreKeptForLater(String name) {
+  void rejectsWildcards(String name) {
     assertThat(refusal(name).reason()).isEqualTo(Reason.WILDCARD_NOT_ALLOWED);
     assertThat(refusal(name).getMessage()).contains("wildcard").contains("name one subject");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"$", "$sys.x", "$SYS", "${jndi:ldap://localhost/x}"})
-  void aLeadingDollarBelongsToTheSystem(String name) {
+  void leadingDollarIsReserved(String name) {
     assertThat(refusal(name).reason()).isEqualTo(Reason.SUBJECT_RESERVED);
     assertThat(refusal(name).getMessage()).contains("choose another name");
   }

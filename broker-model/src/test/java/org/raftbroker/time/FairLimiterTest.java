@@ -12,7 +12,7 @@ final class FairLimiterTest {
   private final FairLimiter limiter = new FairLimiter(Runnable::run, 1, 3);
 
   @Test
-  void keysTakeTurnsAndHaveSeparateQueueLimits() {
+  void servesKeysRoundRobinWithSeparateQueueLimits() {
     CompletableFuture<Boolean> running = new CompletableFuture<>();
     var unused = limiter.compose("a", () -> running);
     List<String> order = new ArrayList<>();

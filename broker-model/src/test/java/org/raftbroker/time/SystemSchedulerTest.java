@@ -17,7 +17,7 @@ final class SystemSchedulerTest {
   @AutoClose private final Scheduler scheduler = SystemScheduler.create("test", 1);
 
   @Test
-  void aRegularTaskRunsAgainAfterItFails() throws InterruptedException {
+  void periodicTaskRunsAgainAfterFailure() throws InterruptedException {
     CountDownLatch runs = new CountDownLatch(3);
 
     scheduler.every(
@@ -32,7 +32,7 @@ final class SystemSchedulerTest {
   }
 
   @Test
-  void aFutureThatIsLateFails() {
+  void lateFutureTimesOut() {
     assertThat(scheduler.within(Duration.ofMillis(1), new CompletableFuture<>()))
         .failsWithin(BOUND)
         .withThrowableThat()
@@ -40,7 +40,7 @@ final class SystemSchedulerTest {
   }
 
   @Test
-  void aFutureThatIsInTimeLeavesNoTimerBehind() {
+  void completedFutureCancelsItsTimer() {
     var threads = (ScheduledThreadPoolExecutor) ((SystemScheduler) scheduler).threads();
 
     scheduler.within(Duration.ofDays(1), new CompletableFuture<String>()).complete("done");

@@ -18,7 +18,7 @@ final class NodeCertificatesTest {
   @TempDir private Path directory;
 
   @Test
-  void aRenewalThatKeepsItsKeyIsLoaded() throws Exception {
+  void loadsRenewedCertificateWithSameKey() throws Exception {
     X509Bundle first = node("n1").buildIssuedBy(authority);
     NodeCertificates files = start(first);
     Instant later = Instant.parse("2099-01-01T00:00:00Z");
@@ -35,7 +35,7 @@ final class NodeCertificatesTest {
   }
 
   @Test
-  void halfOfARenewalIsNotUsed() throws Exception {
+  void ignoresPartiallyWrittenRenewal() throws Exception {
     X509Bundle first = node("n1").buildIssuedBy(authority);
     NodeCertificates files = start(first);
 
@@ -50,7 +50,7 @@ final class NodeCertificatesTest {
   }
 
   @Test
-  void aNodeDoesNotStartWithACertificateThatOthersWouldRefuse() {
+  void startupFailsWithCertificateThatPeersWouldReject() {
     assertThatThrownBy(() -> start(node("n2").buildIssuedBy(authority)))
         .hasMessageContaining("is of node n2, not of node n1");
     assertThatThrownBy(() -> start(node("n1").buildIssuedBy(SelfSigned.forLoopback())))
@@ -62,7 +62,7 @@ final class NodeCertificatesTest {
   }
 
   @Test
-  void anotherNodeThanTheOneThatWasCalledIsRefused() throws Exception {
+  void rejectsPeerWithUnexpectedNodeId() throws Exception {
     var check = (CertificateCheck) start(node("n1").buildIssuedBy(authority)).only("n2");
 
     check.checkServerTrusted(node("n2").buildIssuedBy(authority).getCertificatePath(), "EC");
@@ -74,7 +74,7 @@ final class NodeCertificatesTest {
   }
 
   @Test
-  void aCertificateOfAllNodesServesEachOfThemAndNobodyElse() throws Exception {
+  void sharedNodeCertificateAuthenticatesOnlyClusterNodes() throws Exception {
     X509Bundle shared = node("*").buildIssuedBy(authority);
     X509Bundle ofAllProxies =
         new CertificateBuilder()

@@ -3,11 +3,13 @@ package org.raftbroker.tls;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 
-/** Certificates for the databases of tests. */
+/**  Certificates for test databases.
+ */
 public final class SelfSigned {
   private SelfSigned() {}
 
-  /** Returns a new certificate for 127.0.0.1, which is its own authority. */
+  /**  Returns a new self-signed certificate for 127.0.0.1.
+ */
   public static X509Bundle forLoopback() {
     try {
       return new CertificateBuilder()
