@@ -4,32 +4,27 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * What a backup copies from this node's replicas: checkpoints, and the log after them. {@code
- * admin.proto} has the contract. Any thread; nothing blocks. Refusals are {@link
- * org.raftbroker.message.BrokerException}s, thrown or in the future.
+/**  Provides backups with checkpoints of this node's replicas and the subsequent log entries. The public API is defined in {@code admin.proto}. Thread-safe and non-blocking. Errors are {@link org.raftbroker.message.BrokerException}s, either thrown or returned in the future.
  */
 public interface BackupSource {
-  /**
-   * Takes a checkpoint with everything that was acknowledged before the call.
-   *
-   * @param shards how many the backup has; 0 if its program does not know of splits
-   */
+  /**  Takes a checkpoint that includes everything that was acknowledged before the call.
+ * @param shards the backup's shard count, or 0 if the backup client does not support splits
+ */
   CompletableFuture<Checkpoint> checkpoint(int shard, int shards);
 
-  /** Reads the next bytes of a checkpoint's file; none at its end. */
+  /**  Reads the next chunk of a checkpoint file. Returns an empty chunk at the end of the file.
+ */
   CompletableFuture<ByteString> read(String checkpointId, String file, long offset);
 
   CompletableFuture<Void> delete(String checkpointId);
 
-  /**
-   * Reads the committed entries after an index, up to the first split that the caller lacks.
-   *
-   * @param shards enough to include what the earlier entries of this shard have split off
-   */
+  /**  Reads the committed entries after an index, up to the first split that the caller has not seen.
+ * @param shards a shard count that includes all shards split off by this shard's earlier entries
+ */
   CompletableFuture<LogPage> log(String clusterId, int shard, int shards, long afterIndex);
 
-  /** A copy of a store up to a log index, taken at a time. */
+  /**  A point-in-time copy of a store at a log index.
+ */
   record Checkpoint(
       String id,
       String clusterId,
@@ -38,19 +33,18 @@ public interface BackupSource {
       List<File> files,
       int firstShards) {}
 
-  /** A file of a checkpoint. Files with the same tag have the same content. */
+  /**  A checkpoint file. Files with the same tag have the same content.
+ */
   record File(String name, String tag, long bytes) {}
 
-  /**
-   * The entries up to {@code lastIndex} that change the store.
-   *
-   * @param completeUntilMillis nothing that was acknowledged until then is missing; 0 if more
-   *     entries are waiting
-   * @param newShard the shard that the last entry has split off; 0 if none
-   */
+  /**  The entries up to {@code lastIndex} that change the store.
+ * @param completeUntilMillis the time up to which all acknowledged changes are included; 0 if more entries are available
+ * @param newShard the shard that the last entry has split off; 0 if none
+ */
   record LogPage(
       List<EncodedEntry> entries, long lastIndex, long completeUntilMillis, int newShard) {}
 
-  /** An entry as {@link org.raftbroker.raft.command.CommandCodec} encodes it. */
+  /**  An entry encoded by {@link org.raftbroker.raft.command.CommandCodec}.
+ */
   record EncodedEntry(long term, long index, ByteString content) {}
 }

@@ -18,29 +18,17 @@ import org.raftbroker.raft.command.Command.ReplaceGroup;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The leader's half of group commit: submissions of this and other nodes wait here to share a log
- * entry. An entry's cost is thread hand-offs, not bytes. So the next entry fills while one is in
- * flight, and only a full entry is proposed earlier.
- *
- * <p>Every entry passes here, so this class guarantees that a committed entry can be applied. It
- * fills entries up to the {@link ApplyCost} budget, using the groups that the leader has applied.
- * An entry creates at most one group, so the entries in flight add at most three. A submission that
- * is too costly by itself never reaches the log. It gets {@link Outcome#OUT_OF_ORDER}, which every
- * version takes for "this attempt changed nothing", and its sender splits it.
- *
- * <p>Any thread. The submissions of each origin are proposed in the order in which they arrived.
- * Cheap submissions overtake the costly ones of other origins.
+/**  The leader side of group commit, which combines local and forwarded submissions into log entries. The cost of an entry is dominated by thread hand-offs rather than bytes. The next entry therefore accumulates while the previous entry is in flight, and is proposed earlier only if it is full. 
+ * <p>Every entry passes through this class, which guarantees that a committed entry can be applied. It fills entries up to the {@link ApplyCost} budget, based on the groups that the leader has applied. An entry creates at most one group, so the in-flight entries add at most three groups. A submission that is too costly by itself never reaches the log. It gets {@link Outcome#OUT_OF_ORDER}, which every version interprets as "this attempt changed nothing", and its sender splits it. 
+ * <p>Thread-safe. Each origin's submissions are proposed in arrival order. Cheap submissions overtake costly submissions from other origins.
  */
 final class EntryQueue {
-  /** Most full entries in flight, enough to keep disk and network busy; more would only wait. */
+  /**  Maximum number of full entries in flight. This keeps the disk and network busy; more entries would only queue up.
+ */
   private static final int MAX_FULL_IN_FLIGHT = 3;
 
-  /**
-   * After a full entry with more than this cost per message, similar submissions pause for as long
-   * as it took. Commits do not wait for followers to apply, so these would otherwise fall behind,
-   * and with them the reads of all tenants.
-   */
+  /**  After a full entry whose cost per message exceeds this value, similar submissions are delayed for as long as that entry took. Commits do not wait for followers to apply entries, so followers would otherwise fall behind and delay reads for all tenants.
+ */
   private static final long HIGH_FAN_OUT = 16;
 
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -65,10 +53,8 @@ final class EntryQueue {
     this.maxEntryBytes = shared.groupCommit().maxBatchBytes();
   }
 
-  /**
-   * Adds a submission. Fails at once if this node does not lead. Never completes the future of an
-   * earlier call on the calling thread, because the caller holds a lock.
-   */
+  /**  Adds a submission. Fails immediately if this node is not the leader. Never completes the future of an earlier call on the calling thread, because the caller holds a lock.
+ */
   CompletableFuture<Outcome> add(Submission submission) {
     if (!log.leads()) {
       return CompletableFuture.failedFuture(
@@ -86,7 +72,8 @@ final class EntryQueue {
     return added.outcome;
   }
 
-  /** Follows an entry; if that has its outcomes before this method returns, on another thread. */
+  /**  Registers an entry's completion handler. If the entry completes before this method returns, the handler runs on another thread.
+ */
   private void followElsewhere(Proposed proposed) {
     AtomicBoolean hasReturned = new AtomicBoolean();
     var unused =
@@ -101,10 +88,8 @@ final class EntryQueue {
     hasReturned.set(true);
   }
 
-  /**
-   * Proposes entries under the lock, so that they reach the log in order. The caller follows their
-   * futures after it has released the lock, because completions call back.
-   */
+  /**  Proposes entries under the lock, so that they reach the log in order. The caller attaches completion handlers after releasing the lock, because the handlers run callbacks.
+ */
   private List<Proposed> proposeWhatMayGo() {
     List<Proposed> proposed = new ArrayList<>(1);
     while (!waiting.isEmpty()
@@ -203,8 +188,8 @@ final class EntryQueue {
       Throwable cause = failure == null ? new IllegalStateException("no outcomes") : failure;
       done.entry.forEach(one -> one.outcome.completeExceptionally(cause));
     }
-    // Last, because this node's group commit adds its next submission when it gets the outcome.
-    // That submission would otherwise miss the next entry by microseconds.
+    // Done last, because this node's group commit adds its next submission when it gets the
+    // outcome. That submission would otherwise miss the next entry by microseconds.
     proposeWaiting();
   }
 

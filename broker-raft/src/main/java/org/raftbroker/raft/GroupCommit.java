@@ -26,28 +26,18 @@ import org.raftbroker.storage.OriginState;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Collects the requests that this node receives for one shard into submissions, and sends each to
- * the leader until it is applied: once, whatever fails in between. The next submission fills while
- * one is in flight; an idle shard sends at once.
- *
- * <p>A retry is safe because a submission has a name, its origin and sequence, and the shard
- * applies each name once and in order. The outcome of a submission is unknown only after this node
- * gives it up. Later submissions then get a new origin, because the shard would wait for the
- * missing sequence under the old one.
- *
- * <p>After a split, requests for the new shard must not overtake those in flight here. So both
- * shards only queue until all flights are answered, which only this shard can do: it remembers what
- * it has applied. Then the new shard gets its part of the queue, in front of its own.
- *
- * <p>Any thread. State is guarded by "this"; nothing is completed while it is held, because
- * completions call back.
+/**  Batches this node's requests for one shard into submissions, and retries each submission at the leader until it has been applied exactly once. The next submission accumulates while the previous submission is in flight; an idle shard sends immediately. 
+ * <p>Retries are safe because a submission is identified by its origin and sequence number, and the shard applies each submission once and in order. A submission's outcome is unknown only if this node abandons it. Later submissions then use a new origin, because the shard would keep waiting for the old origin's missing sequence number. 
+ * <p>After a split, requests for the child shard must not overtake requests that are in flight to the parent. Both shards therefore only queue requests until all in-flight batches have an outcome, which only the parent can provide, because it holds the deduplication state. The child's part of the parent's queue is then prepended to the child's queue. 
+ * <p>Thread-safe. State is guarded by "this". No future is completed while the lock is held, because completions run callbacks.
  */
 final class GroupCommit {
-  /** Most full submissions in flight. The shard remembers the outcomes of twice as many. */
+  /**  Maximum number of full submissions in flight. The shard retains the outcomes of twice as many.
+ */
   private static final int MAX_FULL_IN_FLIGHT = OriginState.WINDOW / 2;
 
-  /** The shard forgets an origin after an hour of silence. This node starts a new one earlier. */
+  /**  The shard drops an origin after an hour of inactivity, so this node switches to a new origin sooner.
+ */
   private static final long ORIGIN_IDLE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   private static final long FIRST_RETRY_MILLIS = 5;
@@ -79,14 +69,14 @@ final class GroupCommit {
   private IntConsumer onMoved = count -> {};
   private final List<Child> children = new ArrayList<>();
   private int releasedChildren;
-  private boolean awaitsChild; // the log has reported a split that this node is about to learn of
+  private boolean awaitsChild; // the log reported a split that is not yet known here
   private boolean awaitsParent;
 
   private record Child(HashRange range, GroupCommit commit) {}
 
-  /**
-   * @param diskPendingBytes the disk's limit of unacknowledged bytes, for one of so many shards
-   */
+  /** 
+ * @param diskPendingBytes returns the disk's per-shard limit on unacknowledged bytes, given the shard count
+ */
   GroupCommit(
       int shard,
       ReplicatedShard.Shared shared,
@@ -211,13 +201,15 @@ final class GroupCommit {
 
   // -- splits: a parent takes its child's lock, but never the other way round
 
-  /** Does what {@link ReplicatedShard#begin} does. */
+  /**  Implements {@link ReplicatedShard#begin}.
+ */
   synchronized void begin(HashRange first, IntConsumer told) {
     range = first;
     onMoved = told;
   }
 
-  /** Records a split. Call it before the child gets its first request. */
+  /**  Records a split. Must be called before the child gets its first request.
+ */
   synchronized void splitInto(GroupCommit child) {
     synchronized (child) {
       child.awaitsParent = true;
@@ -228,7 +220,8 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /** Returns whether new flights may leave; first releases the children, if it is time for that. */
+  /**  Returns whether new batches may be sent, after releasing the child shards if that is now possible.
+ */
   private boolean isPastSplits() {
     if (awaitsParent || awaitsChild || (releasedChildren < children.size() && !flights.isEmpty())) {
       return false;
@@ -241,7 +234,8 @@ final class GroupCommit {
     return true;
   }
 
-  /** Gives the children their parts of requests, and returns the rest. */
+  /**  Hands each child shard the requests for its subjects, and returns the remaining requests.
+ */
   private List<Request> passOn(List<Request> requests, boolean inFront) {
     List<Request> rest = requests;
     for (Child child : children) {
@@ -256,7 +250,8 @@ final class GroupCommit {
     return rest;
   }
 
-  /** Takes requests that the parent has accepted, whatever the limits here. */
+  /**  Takes over requests that the parent has accepted, bypassing this shard's limits.
+ */
   private synchronized void inherit(List<Request> requests, boolean inFront) {
     // Older requests are divided with the rest of the queue, once this shard is released.
     enqueue(inFront ? requests : passOn(requests, false), inFront);
@@ -268,19 +263,16 @@ final class GroupCommit {
     timer.execute(this::sendWaiting);
   }
 
-  /**
-   * Queues a flight again that a split has refused for ever, with the later ones, which need it.
-   * Returns how many shards there must be; 0 if this node knows of the split.
-   */
+  /**  Requeues a batch that was permanently rejected after a split, and all later batches, to preserve order. Returns the implied shard count, or 0 if this node already knows about the split.
+ */
   private int takeBack(Flight refused) {
     requeue(refused);
     awaitsChild = releasedChildren == children.size();
     return awaitsChild ? range.child().number() + 1 : 0;
   }
 
-  /**
-   * Queues a flight that can never be applied again, with the later flights, which depend on it.
-   */
+  /**  Requeues a batch that can never be applied, along with the later batches that depend on it.
+ */
   private void requeue(Flight rejected) {
     Flight last;
     do {
@@ -291,7 +283,7 @@ final class GroupCommit {
     nextSequence = 1;
   }
 
-  // -- sending: under the lock, so that submissions leave in the order of their sequences
+  // -- sending: under the lock, so that submissions are sent in sequence order
 
   private List<Attempt> sendWhatMayGo() {
     if (!isPastSplits()
@@ -310,17 +302,15 @@ final class GroupCommit {
       Flight flight = new Flight(takeBatch(), now);
       flights.add(flight);
       if (flights.size() > 1 && !flights.peek().underWay) {
-        break; // earlier ones wait for a retry, which will send this one as well
+        break; // earlier batches await a retry, which will also send this batch
       }
       attempt(flight, attempts);
     }
     return attempts;
   }
 
-  /**
-   * Returns whether a full submission may leave while others are in flight. One of large messages
-   * can be much larger than a batch, and the leader keeps those of all nodes in memory.
-   */
+  /**  Returns whether a full submission may be sent while others are in flight. A submission with large messages can far exceed the batch size, and the leader holds all nodes' submissions in memory.
+ */
   private boolean mayFillAnotherFlight() {
     return queue.bytes() >= config.maxBatchBytes()
         && !flights.getLast().batch.selection.isCostly
@@ -355,7 +345,8 @@ final class GroupCommit {
     return new Batch(new Submission(origin, nextSequence++, command), selection);
   }
 
-  /** Sends a flight if the leader is known; otherwise schedules a retry. */
+  /**  Sends a batch if the leader is known; otherwise schedules a retry.
+ */
   private void attempt(Flight flight, List<Attempt> attempts) {
     flight.underWay = false;
     flight.oldestAtAttempt = flight == flights.peek();
@@ -398,7 +389,7 @@ final class GroupCommit {
       boolean isApplied = outcome != null && outcome.isApplied();
       flight.rejections += outcome != null && !isApplied ? 1 : 0;
       if (!flights.contains(flight) || (!isApplied && attempt.number < flight.attempts)) {
-        return; // already answered or given up, or on its way to the next leader
+        return; // already completed, abandoned, or resent to the next leader
       }
       flight.underWay = false;
       if (isApplied) {
@@ -413,7 +404,7 @@ final class GroupCommit {
         if (releasedChildren < children.size()
             || flight.batch.submission.command().isWithin(range)) {
           shards = takeBack(flight);
-        } else { // a caller's mistake, which must not be taken for another split
+        } else { // a caller bug, which must not be mistaken for another split
           lost =
               new BrokerException(
                   Reason.SHARD_INVALID, "shard " + shard + " was sent a subject of another shard");
@@ -421,8 +412,8 @@ final class GroupCommit {
         }
         attempts = sendWhatMayGo();
       } else if (outcome != null && flight.oldestAtAttempt) {
-        // None is missing before it. So it is too costly for one entry, or the shard has forgotten
-        // the origin because its clock jumped.
+        // No earlier submission is missing. Either this submission is too costly for one entry, or
+        // the shard dropped the origin because its clock jumped.
         if (flight.attempts > flight.rejections) {
           lost =
               new BrokerException(
@@ -471,7 +462,7 @@ final class GroupCommit {
     attempts.forEach(this::follow);
   }
 
-  // -- time
+  // -- timers
 
   private void tickLater() {
     if (!ticking && (!queue.isEmpty() || !flights.isEmpty())) {
@@ -490,7 +481,8 @@ final class GroupCommit {
       long now = timer.nanoTime();
       boolean leaderless = leaders.leaderlessMillis() > shared.leaderlessPatienceMillis();
       reason = leaderless ? leaderless() : timedOut();
-      // A request that has waited long in its tenant's lane must not fail the rest of its flight.
+      // A request that has waited a long time in its tenant's lane must not fail the rest of its
+      // batch.
       Predicate<Request> isOverdue = request -> leaderless || request.deadlineNanos() - now <= 0;
       flights.forEach(
           one -> one.batch.selection.requests.stream().filter(isOverdue).forEach(refused::add));
@@ -509,7 +501,8 @@ final class GroupCommit {
     attempts.forEach(this::follow);
   }
 
-  /** Stops waiting for a replaced leader, which may never answer. */
+  /**  Stops waiting for a deposed leader, which may never respond.
+ */
   private void followNewLeader() {
     String leader = flights.isEmpty() ? null : leaders.leaderHint();
     for (Flight flight : flights) {
@@ -542,7 +535,8 @@ final class GroupCommit {
     return timer.random().nextLong() | 1; // never NO_ORIGIN, which is 0
   }
 
-  /** Accepts no new requests, and completes when all earlier ones are answered. */
+  /**  Stops accepting requests. The future completes when all pending requests have completed.
+ */
   CompletableFuture<Void> close() {
     List<CompletableFuture<Outcome>> left = new ArrayList<>();
     synchronized (this) {
@@ -571,7 +565,8 @@ final class GroupCommit {
     }
   }
 
-  /** A batch on its way; mutable parts are guarded by the group commit's lock. */
+  /**  An in-flight batch. Mutable fields are guarded by the group commit lock.
+ */
   private static final class Flight {
     final Batch batch;
     boolean underWay;

@@ -7,19 +7,11 @@ import static org.raftbroker.config.ConfigSection.MIB;
 import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 
-/**
- * How publishes are combined into Raft entries. The YAML section {@code groupCommit} sets {@code
- * maxPendingBytes}.
- *
- * @param maxBatchBytes a batch that has reached this many bytes takes no further message; always
- *     512 KiB. Larger entries need fewer fsyncs per message; smaller ones shorten the wait of a
- *     small message behind large ones
- * @param maxBatchMessages most messages in one batch; always 4096. Limits the work of one apply
- * @param maxPendingBytes most bytes of unacknowledged messages on this node, per shard; 1 MiB to 1
- *     GiB, default 16 MiB. Above it, publishes are refused with TOO_MANY_PENDING
- * @param commitTimeout how long a publish waits for a majority before it is refused with TIMED_OUT;
- *     always 10 s, which is longer than an election. A client that wants to wait less sets a
- *     deadline for its call
+/**  Controls how publishes are batched into Raft entries. The YAML section {@code groupCommit} sets {@code maxPendingBytes}.
+ * @param maxBatchBytes the size at which a batch is full; fixed at 512 KiB. Larger entries need fewer fsyncs per message, while smaller entries reduce the latency of small messages queued behind large messages
+ * @param maxBatchMessages maximum number of messages per batch; fixed at 4096. Bounds the work of applying one entry
+ * @param maxPendingBytes maximum size of unacknowledged messages on this node, per shard; 1 MiB to 1 GiB, default 16 MiB. Above this limit, publishes are rejected with TOO_MANY_PENDING
+ * @param commitTimeout how long a publish waits for a majority before it fails with TIMED_OUT; fixed at 10 s, which is longer than an election. Clients can set a shorter call deadline
  */
 public record GroupCommitConfig(
     int maxBatchBytes, int maxBatchMessages, long maxPendingBytes, Duration commitTimeout) {

@@ -5,9 +5,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 
-/**
- * What the answers of a shard's leader say about publishing at this node: whether the leader can be
- * reached, and whether it has disk space. Any thread.
+/**  Tracks whether this node can publish to a shard, based on the leader's responses: whether the leader is reachable and has disk space. Thread-safe.
  */
 final class LeaderContact {
   private final LongSupplier nanoClock;
@@ -40,23 +38,27 @@ final class LeaderContact {
     return true;
   }
 
-  /** Ends the probe; {@code refusal} is the leader's, or null if it sent none. */
+  /**  Ends the probe. {@code refusal} is the error returned by the leader, or null if there was none.
+ */
   synchronized void endProbe(@Nullable BrokerException refusal) {
     isProbing = false;
     this.refusal = refusal;
   }
 
-  /** Records that the leader has answered, or that another replica leads now. */
+  /**  Records that the leader has responded, or that the leader has changed.
+ */
   synchronized void reset() {
     isAnswered = true;
   }
 
-  /** Returns for how long probes have had no answer. */
+  /**  Returns how long probes have had no response.
+ */
   synchronized long silentMillis() {
     return isAnswered ? 0 : TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - silentSinceNanos);
   }
 
-  /** Returns the refusal with which the leader answered the last probe; null if none. */
+  /**  Returns the error from the leader's last probe response, or null if there was none.
+ */
   @Nullable BrokerException refusal() {
     return refusal;
   }

@@ -15,20 +15,13 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**
- * Finds the leader of a shard. While this node's own replica serves, it knows the leader. Otherwise
- * the responses to forwarded submissions reveal it: a member that does not lead names the leader,
- * and if no leader is known, the replicas are asked one after the other. Group commit forwards
- * submissions through this class, so it sees every response.
- *
- * <p>The shard counts as leaderless once every replica has denied leading or was unreachable, until
- * one accepts a submission. During that time, empty submissions ask all replicas again at
- * intervals, because publishes are refused and therefore reach no replica.
- *
- * <p>Any thread. Calls no other class while it holds its lock.
+/**  Locates a shard's leader. While the local replica is serving, it knows the leader. Otherwise the leader is learned from responses to forwarded submissions: a non-leader returns a leader hint, and without a hint the replicas are tried in turn. Group commit forwards submissions through this class, so it sees every response. 
+ * <p>The shard is considered leaderless once every replica has denied being the leader or was unreachable, until a replica accepts a submission. During that time publishes are rejected without reaching any replica, so all replicas are polled with empty submissions. 
+ * <p>Thread-safe. Never calls other classes while holding its lock.
  */
 final class LeaderSearch {
-  /** Pause between rounds of asking all replicas; publishes may wait this much longer. */
+  /**  The interval for polling all replicas. It can add this much latency to publishes.
+ */
   private static final long ASK_ALL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final int shard;
@@ -41,8 +34,9 @@ final class LeaderSearch {
   // Guarded by "this".
   private @Nullable String leader;
 
-  // Members that rejected a submission since one was last accepted. Who names one of them as the
-  // leader is not believed: two members without a replica could name each other for ever.
+  // Members that have rejected a submission since the last accepted submission. Leader hints that
+  // point to these members are ignored, because two members without a replica could redirect to
+  // each other forever.
   private final Set<String> denied = new HashSet<>();
   private int turn;
 
@@ -69,7 +63,8 @@ final class LeaderSearch {
     this.lastAskedAllNanos = nanoClock.getAsLong() - ASK_ALL_NANOS;
   }
 
-  /** Returns whether this node's replica leads and accepts entries. */
+  /**  Returns whether this node's replica is the leader and accepts entries.
+ */
   boolean leads() {
     return serves.getAsBoolean() && own.leads();
   }
@@ -79,7 +74,8 @@ final class LeaderSearch {
     return relies() ? own.leaderId() : whomToAsk(others());
   }
 
-  /** Returns the leader; null while unknown, and then asks all replicas in the background. */
+  /**  Returns the leader. If it is unknown, returns null and polls all replicas in the background.
+ */
   @Nullable String knownLeader() {
     String hint = leaderHint();
     if (hint == null && !relies()) {
@@ -88,7 +84,8 @@ final class LeaderSearch {
     return hint;
   }
 
-  /** Does what {@link #knownLeader} does, but asks no other node; so it can answer others. */
+  /**  Like {@link #knownLeader}, but contacts no other node, so it is safe to use when responding to peers.
+ */
   @Nullable String leaderHint() {
     if (relies()) {
       return own.leaderId();
@@ -98,7 +95,8 @@ final class LeaderSearch {
     }
   }
 
-  /** Returns whether to rely on this node's own replica alone: it serves, or no other exists. */
+  /**  Returns whether to rely only on the local replica, because it is serving or is the only replica.
+ */
   private boolean relies() {
     return serves.getAsBoolean() || others().isEmpty();
   }
@@ -134,7 +132,7 @@ final class LeaderSearch {
     }
     String member = leaderId();
     if (relies() && adopt(member)) {
-      contact.reset(); // or a new leader would be blamed for the silence of the old one
+      contact.reset(); // do not blame a new leader for the old leader's timeouts
     }
     if (member == null || member.equals(shared.selfId())) {
       contact.reset();
@@ -151,7 +149,8 @@ final class LeaderSearch {
                             : null));
   }
 
-  /** Returns for how long the leader has answered no probe; 0 if it is too new for that. */
+  /**  Returns how long the leader has not responded to probes, or 0 if it was elected too recently to tell.
+ */
   long silentMillis() {
     boolean relies = relies();
     String ownLeader = own.leaderId();
@@ -163,10 +162,8 @@ final class LeaderSearch {
     return contact.silentMillis();
   }
 
-  /**
-   * Takes over what this node's replica knows, so that a search starts from there once the replica
-   * stops serving. Returns whether the leader is a new one.
-   */
+  /**  Adopts the leader known to the local replica, as the starting point for a search once the replica stops serving. Returns whether the leader has changed.
+ */
   private synchronized boolean adopt(@Nullable String ownLeader) {
     boolean isNew = !Objects.equals(ownLeader, adopted);
     adopted = ownLeader;
@@ -204,7 +201,8 @@ final class LeaderSearch {
     }
   }
 
-  /** Returns for how long no leader has been known, in milliseconds; 0 while one is known. */
+  /**  Returns how long no leader has been known, in milliseconds; 0 while one is known.
+ */
   long leaderlessMillis() {
     if (relies()) {
       return own.leaderlessMillis();
@@ -233,12 +231,14 @@ final class LeaderSearch {
     }
   }
 
-  /** Returns why this node's replica is out of service; null if it is not. */
+  /**  Returns why this node's replica is out of service, or null if it is not.
+ */
   @Nullable String ownProblem() {
     return own.problem();
   }
 
-  /** Returns why this node's replica is out of service; null if others exist, or if it is not. */
+  /**  Returns why the local replica is out of service, or null if it is in service or other replicas exist.
+ */
   @Nullable String problem() {
     return others().isEmpty() ? own.problem() : null;
   }

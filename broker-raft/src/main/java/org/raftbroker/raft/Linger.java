@@ -4,32 +4,25 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.time.Scheduler;
 
-/**
- * How long requests wait for others that could share their round: a log entry, or a read barrier. A
- * round costs about the same whatever it holds, and callers that wait for an answer send again as
- * soon as they have it. So the next round waits until they are back, but never longer than the last
- * one took.
- *
- * <p>Requests that arrive at their own pace would wait in vain. They keep arriving during a round,
- * while waiting callers cannot, so only a round with few arrivals is followed by a wait. Kafka's
- * {@code linger.ms} and PostgreSQL's {@code commit_delay} are fixed times instead.
- *
+/**  Decides how long requests wait for more requests to share their round, which is a log entry or a read barrier. A round costs about the same regardless of its size, and synchronous callers send their next request as soon as they get a response. The next round therefore waits for those callers, but never longer than the previous round took. 
+ * <p>Lingering does not help asynchronous traffic. Such requests keep arriving during a round, whereas synchronous callers are blocked, so lingering follows only a round with few arrivals. By contrast, Kafka's {@code linger.ms} and PostgreSQL's {@code commit_delay} are fixed delays. 
  * <p>Guarded by its owner's lock.
  */
 final class Linger {
-  /** With so many bytes, the cost of the entry itself hardly counts. */
+  /**  At this batch size, the per-entry overhead is negligible.
+ */
   private static final int ENOUGH_BYTES = 16 << 10;
 
-  /** Fewer messages in a round are no sign of waiting callers: they also meet by chance. */
+  /**  Smaller rounds do not indicate synchronous callers, because requests also coincide by chance.
+ */
   private static final int MIN_MESSAGES = 4;
 
-  /** Arrivals are few if the round held more than this many times as many messages. */
+  /**  A round has few arrivals if its message count exceeds the arrivals by more than this factor.
+ */
   private static final int FEW_ARRIVALS_RATIO = 3;
 
-  /**
-   * Two groups of callers that take turns look like steady arrivals. One wait unites them, so it is
-   * tried after this many rounds.
-   */
+  /**  Two alternating groups of synchronous callers look like steady arrivals. Lingering once merges the groups, so it is tried after this many rounds.
+ */
   private static final int ROUNDS_BETWEEN_TRIALS = 16;
 
   private static final long MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -41,16 +34,17 @@ final class Linger {
   private int roundsUntilTrial = ROUNDS_BETWEEN_TRIALS;
   private volatile boolean scheduled;
 
-  /**
-   * @param sendWaiting called by the timer, without the owner's lock, when the time is over
-   */
+  /** 
+ * @param sendWaiting called by the timer, without the owner's lock, when the linger time expires
+ */
   Linger(Scheduler timer, Runnable sendWaiting) {
     this.endNanos = timer.nanoTime();
     this.timer = timer;
     this.sendWaiting = sendWaiting;
   }
 
-  /** Messages that were sent at {@code sentNanos} are answered, while others wait. */
+  /**  Records the completion of a round that was sent at {@code sentNanos}, and the number of queued messages.
+ */
   void answered(int messages, int waitingMessages, long sentNanos) {
     long now = timer.nanoTime();
     expectedMessages =
@@ -69,7 +63,8 @@ final class Linger {
     return true;
   }
 
-  /** Returns whether the waiting messages should wait for more. */
+  /**  Returns whether the queued messages should keep lingering.
+ */
   boolean goesOn(int waitingMessages, long waitingBytes) {
     long left = endNanos - timer.nanoTime();
     if (waitingMessages >= expectedMessages || waitingBytes >= ENOUGH_BYTES || left <= 0) {

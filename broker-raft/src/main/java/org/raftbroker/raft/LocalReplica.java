@@ -22,15 +22,14 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.FairLimiter;
 
-/**
- * Reads this node's replica of a shard and no other: the local store, the messages that moved from
- * it to the archive, and, if the newest state is needed, the leader's commit index.
+/**  Serves reads from the local replica of a shard only. It uses the local store, the archive for evicted messages, and the leader's commit index for reads that need the latest state.
  */
 final class LocalReplica implements ShardQueries {
   /** Enough to keep the disk threads busy. */
   private static final int CONCURRENT_READS = 4;
 
-  /** More than the calls that a node with the default heap keeps open. */
+  /**  Exceeds the number of concurrent calls that a node allows with the default heap size.
+ */
   private static final int MAX_WAITING_READS = 65_536;
 
   private final int number;
@@ -61,7 +60,8 @@ final class LocalReplica implements ShardQueries {
     this.barriers = new ReadBarriers(shared.timer(), () -> catchUp(index));
   }
 
-  /** Has timeouts, because a barrier that never completes would block all later barriers. */
+  /**  Waits for the replica to reach the read index. Uses timeouts, because a barrier that never completes would block all later barriers.
+ */
   private CompletableFuture<Void> catchUp(ReadIndex index) {
     Duration timeout = Duration.ofMillis(shared.leaderlessPatienceMillis());
     return shared
@@ -83,15 +83,16 @@ final class LocalReplica implements ShardQueries {
     return find(subject, id)
         .exceptionallyCompose(
             why ->
-                // Up to the head nothing changes any more, except that messages expire. Above it,
-                // this replica may be behind.
+                // Messages up to the head do not change, except by expiring. For IDs above the
+                // head, this replica may be stale.
                 BrokerException.reasonOf(why) == Reason.ID_NOT_PUBLISHED
                     ? readBarrier().thenCompose(done -> find(subject, id))
                     : CompletableFuture.failedFuture(why))
         .thenApply(this::unexpired);
   }
 
-  /** Returns the message, or fails with the reason why this replica has none. */
+  /**  Returns the message, or fails with the reason why this replica does not have it.
+ */
   private CompletableFuture<StoredMessage> find(Subject subject, long id) {
     StoredMessage inMemory;
     try {
@@ -129,7 +130,8 @@ final class LocalReplica implements ShardQueries {
     throw whyNot(subject, id);
   }
 
-  /** Fails without throwing: this is the usual answer to a program that polls. */
+  /**  Returns a failed future instead of throwing, because this is the usual response to a polling client.
+ */
   private static CompletableFuture<StoredMessage> notPublished(
       Subject subject, long id, long head) {
     String why = which(subject, id) + " is not published; the highest id so far is " + head;
@@ -265,8 +267,8 @@ final class LocalReplica implements ShardQueries {
 
   private MessageRange readStore(Subject subject, long fromId, int maxBytes) {
     // Read the head before the messages: a message that is applied in between is then above
-    // completeTo, not missing below it.
-    // A reader may have known a subject that is forgotten by now.
+    // completeTo, not missing below it. The subject may have been forgotten since the reader last
+    // saw it.
     SubjectState state = reader.subject(subject);
     long head = state == null ? reader.retention().floor(subject) : state.lastId();
     List<StoredMessage> messages = reader.read(subject, fromId, maxBytes);
@@ -291,7 +293,8 @@ final class LocalReplica implements ShardQueries {
         .thenCompose(done -> fromDisk(subject, () -> firstIdNow(subject, timeMillis)));
   }
 
-  /** Searches on the calling thread, in what the replica has applied. */
+  /**  Searches the replica's applied state on the calling thread.
+ */
   CompletableFuture<Long> firstIdNow(Subject subject, long timeMillis) {
     long inStore = reader.firstIdAtOrAfter(subject, timeMillis);
     long evictedId = reader.evictedId(subject);
@@ -342,7 +345,8 @@ final class LocalReplica implements ShardQueries {
     return now(reader::archive);
   }
 
-  /** Runs a read that never touches the disk. */
+  /**  Runs a read that never accesses the disk.
+ */
   private static <T> CompletableFuture<T> now(Supplier<T> read) {
     try {
       return CompletableFuture.completedFuture(read.get());

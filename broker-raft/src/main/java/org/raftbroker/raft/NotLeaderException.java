@@ -1,6 +1,7 @@
 package org.raftbroker.raft;
 
-/** The member that was asked does not lead the shard, but knows which member does. */
+/**  Indicates that the contacted member is not the shard leader, and carries a leader hint.
+ */
 public final class NotLeaderException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

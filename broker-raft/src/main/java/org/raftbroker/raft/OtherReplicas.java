@@ -10,11 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * Asks a shard's replicas on other nodes. A query goes to the replica that answered last and, if it
- * does not answer, to the next one. After trying every replica, it starts over until a time limit,
- * because elections and restarts are short. If a replica refuses because of the query itself, that
- * refusal is the answer. Any thread; never blocks.
+/**  Queries a shard's remote replicas. A query goes to the replica that responded most recently, and fails over to the next replica if there is no response. After trying every replica, it starts over until a deadline, because elections and restarts are brief. An error caused by the query itself is returned to the caller. Thread-safe; never blocks.
  */
 final class OtherReplicas {
   /** An election takes a few of these pauses. */
@@ -23,7 +19,7 @@ final class OtherReplicas {
   private final int shard;
   private final ReplicatedShard.Shared shared;
 
-  // The member that answered last. Only a preference, so concurrent writes do no harm.
+  // The member that responded most recently. Only a hint, so races are harmless.
   private volatile @Nullable String preferred;
 
   OtherReplicas(int shard, ReplicatedShard.Shared shared) {
@@ -39,7 +35,8 @@ final class OtherReplicas {
     return shared.directory().others(shard, shared.selfId());
   }
 
-  /** Asks the replicas until one answers; fails with a {@link BrokerException}. */
+  /**  Tries the replicas until one responds. Fails with a {@link BrokerException}.
+ */
   <T extends @Nullable Object> CompletableFuture<T> ask(
       Function<ShardQueries, CompletableFuture<T>> query) {
     return new Asking<>(query).askNext();
@@ -54,7 +51,8 @@ final class OtherReplicas {
     return members;
   }
 
-  /** One query and the replicas left to try, one after the other. */
+  /**  The state of one query, including the replicas that remain to be tried.
+ */
   private final class Asking<T extends @Nullable Object> {
     private final Function<ShardQueries, CompletableFuture<T>> query;
 
@@ -94,7 +92,7 @@ final class OtherReplicas {
       try {
         return query.apply(shared.peers().replica(member, shard));
       } catch (RuntimeException e) {
-        return CompletableFuture.failedFuture(e); // unreachable: treated like a missing answer
+        return CompletableFuture.failedFuture(e); // unreachable: treated as no response
       }
     }
 
@@ -126,7 +124,8 @@ final class OtherReplicas {
     }
   }
 
-  /** Returns whether the reason lies in the replica, so that another one may answer. */
+  /**  Returns whether the error is specific to the replica, so that another replica may succeed.
+ */
   private static boolean isOfTheReplica(Reason reason) {
     return reason.isOutage() || reason == Reason.SHUTTING_DOWN;
   }

@@ -3,13 +3,11 @@ package org.raftbroker.raft;
 import java.util.Collection;
 import java.util.Set;
 
-/**
- * A replica's state in its Raft group.
- *
- * @param term the highest term that it knows
- * @param leads whether it leads in that term, and knows everything that was committed before
+/**  A replica's state in its Raft group.
+ * @param term the highest term that the replica has seen
+ * @param leads whether the replica is the leader in that term, and knows everything that was committed before
  * @param committedIndex the highest log index that it knows to be committed
- * @param formerVoters the previous voters while a change of voters is in progress; otherwise empty
+ * @param formerVoters the previous voters while a membership change is in progress; otherwise empty
  */
 public record RaftState(
     long term, boolean leads, long committedIndex, Set<String> voters, Set<String> formerVoters) {
@@ -18,7 +16,8 @@ public record RaftState(
     formerVoters = Set.copyOf(formerVoters);
   }
 
-  /** Returns whether these are a majority; while voters change, of the old and of the new ones. */
+  /**  Returns whether the given members form a majority. During joint consensus, they must be a majority of both the old and the new voters.
+ */
   boolean isMajority(Collection<String> members) {
     return isMajority(members, voters)
         && (formerVoters.isEmpty() || isMajority(members, formerVoters));

@@ -5,10 +5,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Shares read barriers among callers: those that arrive while a barrier is in progress wait
- * together for the next one, which begins after all of them arrived. It {@linkplain Linger lingers}
- * for callers that were just answered, because those that poll ask again at once. Any thread.
+/**  Coalesces read barriers. Callers that arrive while a barrier is in flight share the next barrier, which starts after they have all arrived. That barrier {@linkplain Linger lingers} for callers that just received a response, because polling clients retry immediately. Thread-safe.
  */
 final class ReadBarriers {
   private final Scheduler timer;

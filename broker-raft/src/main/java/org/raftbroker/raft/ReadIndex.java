@@ -6,16 +6,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Finds the index up to which a shard's log is committed. A replica that has applied this index has
- * everything that was acknowledged before the call (ReadIndex; Ongaro's Raft thesis, section 6.4).
- * The leader knows the index, if it still leads: a majority of the voters must know no higher term.
- * This node's own replica is one of them, so with three voters a single query is enough.
- *
- * <p>Ratis has its own read index, but it does not confirm a leader again until that leader commits
- * something: a leader that was deposed meanwhile would return stale data.
- *
- * <p>Any thread; never blocks.
+/**  Determines a shard's commit index. A replica that has applied this index has everything that was acknowledged before the call (ReadIndex; Ongaro's Raft thesis, section 6.4). The leader's commit index is valid only if it is still the leader, so a majority of voters must confirm that they have seen no higher term. The local replica counts as one of them, so with three voters a single query is enough. 
+ * <p>Ratis has its own read index, but it does not reconfirm leadership until the leader commits something: a leader that was deposed meanwhile would return stale data. 
+ * <p>Thread-safe; never blocks.
  */
 record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries> others) {
   /** Returns the commit index; fails if no leader is known, or if no majority confirms it. */
@@ -43,7 +36,8 @@ record ReadIndex(String selfId, ReplicatedLog own, Function<String, ShardQueries
     }
   }
 
-  /** The vote on whether a leader still leads. */
+  /**  A quorum check that the leader has not been deposed.
+ */
   private final class Vote {
     private final RaftState leader;
     private final CompletableFuture<Long> index = new CompletableFuture<>();

@@ -8,11 +8,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.Scheduler;
 
-/**
- * The latest answers of other nodes, for callers that cannot wait. A caller gets the last answer at
- * once; if it is older than a second, a new one is requested in the background. Until the first
- * answer arrives, callers get a value that means "not known yet". Above the limit, the least
- * recently used answer is dropped. Any thread; never blocks.
+/**  An LRU cache of responses from other nodes, for callers that cannot wait. A lookup returns the cached value immediately, and refreshes it in the background if it is more than a second old. Until the first response arrives, lookups return a placeholder that means "not known yet". Thread-safe; never blocks.
  */
 final class RecentAnswers<K, V> {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -70,7 +66,8 @@ final class RecentAnswers<K, V> {
       return true;
     }
 
-    /** Records an answer or a failure; neither is followed by a new request at once. */
+    /**  Records a response or a failure. In both cases, the next refresh is delayed.
+ */
     synchronized void answered(@Nullable V answer, @Nullable Throwable failure) {
       asking = false;
       answeredNanos = time.nanoTime();

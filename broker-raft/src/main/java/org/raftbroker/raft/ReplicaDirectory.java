@@ -5,19 +5,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 
-/**
- * Knows where replicas are and what they can read, as far as this node has learned. Any thread;
- * never blocks.
+/**  This node's view of replica locations and of the feature level that the replicas support. Thread-safe; never blocks.
  */
 public interface ReplicaDirectory {
-  /**
-   * Returns the ids of the members that have a replica of a shard, including this node if it has
-   * one. The list can change at any time and may be outdated; a member without a replica says so
-   * when asked.
-   */
+  /**  Returns the IDs of the members that have a replica of a shard, including this node if it has one. The list can change at any time and may be outdated; a member without a replica says so when asked.
+ */
   List<String> replicas(int shard);
 
-  /** Returns why commands of a feature level must not be written now; null if they may. */
+  /**  Returns an error if commands of the given feature level cannot be written now, or null otherwise.
+ */
   default @Nullable BrokerException refusal(int level) {
     return null;
   }

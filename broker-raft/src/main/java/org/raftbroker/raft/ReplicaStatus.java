@@ -3,13 +3,11 @@ package org.raftbroker.raft;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveState;
 
-/**
- * The state of this node's replica of a shard, for people and metrics.
- *
- * @param leaderId the member that leads; null while unknown
- * @param commitIndex index of a log entry, not of a message; like the other indexes -1 if none
- * @param problem why the replica is out of service or cannot keep up; else null
- * @param isPruning whether its store still has subjects that a split has given to another shard
+/**  The status of the local replica of a shard, for operators and metrics.
+ * @param leaderId the leader, or null if unknown
+ * @param commitIndex a log index, not a message ID; -1 if there is none, as for the other indexes
+ * @param problem why the replica is out of service or cannot keep up, or null if it is healthy
+ * @param isPruning whether the store still contains subjects that a split moved to another shard
  */
 public record ReplicaStatus(
     int shard,
@@ -25,13 +23,15 @@ public record ReplicaStatus(
     ArchiveState archive,
     boolean isPruning) {
   public enum Role {
-    /** This node has no replica, and none is arriving. */
+    /**  This node has no replica, not even a learner.
+ */
     ABSENT,
     STARTING,
     LEADER,
     FOLLOWER,
     CANDIDATE,
-    /** Arriving: it does not vote and is not read yet. */
+    /**  The replica is catching up. It does not vote or serve reads yet.
+ */
     LEARNER,
     QUARANTINED
   }

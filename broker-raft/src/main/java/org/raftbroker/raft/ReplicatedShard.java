@@ -35,19 +35,19 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.Scheduler;
 
-/**
- * A shard, whether or not this node has a replica of it. Publishes go through group commit. Reads
- * go to this node's replica while it serves, otherwise to other nodes; this is decided for each
- * read, so replicas may come and go.
+/**  A shard, whether or not this node has a replica of it. Publishes go through group commit. Reads go to this node's replica while it is serving, otherwise to other nodes; this is decided per read, so replicas can be added and removed at any time.
  */
 public final class ReplicatedShard implements Shard {
-  /** Refuses nothing until another replica has reported its state; the leader does. */
+  /**  Used until another replica reports its state. It rejects nothing, leaving that to the leader.
+ */
   private static final ArchiveState UNKNOWN = new ArchiveState(Incarnation.NONE, true);
 
-  /** Most subjects whose settings are remembered if no replica on this node has them in memory. */
+  /**  Maximum number of subjects whose settings are cached when no local replica has them in memory.
+ */
   private static final int MAX_SETTINGS = 10_000;
 
-  /** While clients publish, a node learns this soon that the disks are full, or have room. */
+  /**  The probe interval while clients are publishing. It bounds how quickly a node learns that the disks are full or have space again.
+ */
   private static final long BUSY_PROBE_MILLIS = 100;
 
   private static final long IDLE_PROBE_MILLIS = 900;
@@ -67,7 +67,8 @@ public final class ReplicatedShard implements Shard {
   private final RecentAnswers<Integer, ArchiveState> archiveState;
   private final @Nullable SharedArchive archive;
 
-  // The shards that this node has seen it split into, and their subjects at that time.
+  // The child shards from splits that this node has observed, with their hash ranges at the time of
+  // the split.
   private final List<Child> children = new CopyOnWriteArrayList<>();
   private volatile HashRange range;
   private volatile @Nullable BrokerException fence;
@@ -75,43 +76,40 @@ public final class ReplicatedShard implements Shard {
 
   private record Child(HashRange range, ReplicatedShard shard) {}
 
-  /** The parts of a replica that only its Raft implementation knows. */
+  /**  The replica operations that depend on the Raft implementation.
+ */
   public interface Replica {
     /** Returns whether the replica may be read now. Never blocks: publishes and reads call it. */
     boolean serves();
 
     ReplicaStatus status();
 
-    /** Returns why the replica cannot keep up although its data is intact; else null. */
+    /**  Returns why the replica cannot keep up although its data is intact, or null otherwise.
+ */
     @Nullable String impairment();
 
-    /**
-     * Returns the refusal for publishes that the disks of the shard call for; null if they have
-     * room. A replica that does not lead knows only its own disk.
-     */
+    /**  Returns the error for publishes if the shard's disks are full, or null if they have space. A follower considers only its own disk.
+ */
     @Nullable BrokerException diskFull();
 
-    /** Returns whether half of the reserve of this node's disk is used. */
+    /**  Returns whether half of the local disk reserve is used.
+ */
     boolean isNearlyFull();
 
     CompletableFuture<String> transferLeadership(@Nullable String toMemberId);
 
-    /**
-     * Returns the most unacknowledged bytes that this node's disk allows for one of so many shards.
-     */
+    /**  Returns the local disk's per-shard limit on unacknowledged bytes, given the shard count.
+ */
     default long maxPendingBytes(int shards) {
       return Long.MAX_VALUE;
     }
   }
 
-  /**
-   * What a node's shards share.
-   *
-   * @param timer for tasks that never block
-   * @param leaderlessPatienceMillis refuses publishes after this long without a known leader;
-   *     longer than an election takes
-   * @param archive null if messages stay in the store
-   */
+  /**  Dependencies shared by all shards of a node.
+ * @param timer for tasks that never block
+ * @param leaderlessPatienceMillis the time without a known leader after which publishes are rejected; longer than an election takes
+ * @param archive null if messages stay in the store
+ */
   public record Shared(
       String selfId,
       GroupCommitConfig groupCommit,
@@ -123,7 +121,8 @@ public final class ReplicatedShard implements Shard {
       long leaderlessPatienceMillis,
       @Nullable SharedArchive archive,
       ReplicaDirectory directory) {
-    /** Returns how long work may make no progress before that counts as a failure. */
+    /**  Returns how long work may stall before it is considered failed.
+ */
     public long stallMillis() {
       return leaderlessPatienceMillis * 4 / 5;
     }
@@ -161,14 +160,14 @@ public final class ReplicatedShard implements Shard {
     return number;
   }
 
-  /** Returns its subjects, as far as this node knows of splits. Its replica may be behind. */
+  /**  Returns the shard's hash range, based on the splits known to this node. The local replica may not have applied them yet.
+ */
   public HashRange range() {
     return range;
   }
 
-  /**
-   * Sets its subjects before the first use; {@code onMoved} is told of a higher count of shards.
-   */
+  /**  Sets the hash range before first use. {@code onMoved} is notified when a higher shard count is discovered.
+ */
   void begin(HashRange first, IntConsumer onMoved) {
     range = first;
     groupCommit.begin(first, onMoved);
@@ -198,18 +197,20 @@ public final class ReplicatedShard implements Shard {
     try {
       return replica.serves() || log.leads() ? reader.fanOut(subject) : 0;
     } catch (StoreException e) {
-      return 0; // it has just stopped serving, so the next leader checks the cost
+      return 0; // replica just stopped serving; the next leader checks the cost
     }
   }
 
-  /** Passes half of its subjects on, once what was sent for them has been answered. */
+  /**  Hands half of the subjects to the child shard, once their in-flight requests have completed.
+ */
   void splitInto(ReplicatedShard child) {
     groupCommit.splitInto(child.groupCommit);
     children.add(new Child(range.child(), child));
     range = range.kept();
   }
 
-  /** Returns the shard that has a subject now. */
+  /**  Returns the shard that currently owns a subject.
+ */
   private ReplicatedShard owner(Subject subject) {
     for (Child child : children) {
       if (child.range.contains(subject)) {
@@ -242,7 +243,8 @@ public final class ReplicatedShard implements Shard {
         : CompletableFuture.failedFuture(refusal);
   }
 
-  /** Returns why no ids are given out now; null if they are. */
+  /**  Returns an error if the shard cannot assign IDs now, or null otherwise.
+ */
   private @Nullable BrokerException refusal() {
     BrokerException refusal = notOpen();
     if (refusal == null && archive != null) {
@@ -254,12 +256,14 @@ public final class ReplicatedShard implements Shard {
     return refusal == null ? publishError() : refusal;
   }
 
-  /** Rejects publishes while this node leads the shard; null accepts them again. */
+  /**  Sets the error with which this node rejects publishes while it is the leader. Null lifts the fence.
+ */
   public void fence(@Nullable BrokerException error) {
     fence = error;
   }
 
-  /** Returns why the leader rejects publishes, because of full disks or a fence; else null. */
+  /**  Returns why the leader rejects publishes, because of full disks or a fence, or null otherwise.
+ */
   public @Nullable BrokerException publishError() {
     return leaders.leads() || leaders.leaderHint() == null
         ? ownPublishError()
@@ -276,7 +280,8 @@ public final class ReplicatedShard implements Shard {
     return replica.isNearlyFull();
   }
 
-  /** Asks the leader whether it would accept a publish of this node. Call it regularly. */
+  /**  Probes whether the leader would accept a publish from this node. Must be called periodically.
+ */
   public void probeLeader() {
     leaders.probe(IDLE_PROBE_MILLIS);
   }
@@ -286,21 +291,21 @@ public final class ReplicatedShard implements Shard {
     return replica.serves() && log.leaderlessMillis() <= shared.leaderlessPatienceMillis();
   }
 
-  /** Returns whether this node is in contact with no leader of the shard. Touches no disk. */
+  /**  Returns whether this node has no contact with a shard leader. Does not access the disk.
+ */
   public boolean isLeaderless() {
     return log.leaderId() == null
         && (replica.serves() || leaders.knownLeader() == null || !reachesLeader());
   }
 
-  /** Returns whether the leader answers this node's probes within {@link Shared#stallMillis}. */
+  /**  Returns whether the leader responds to this node's probes within {@link Shared#stallMillis}.
+ */
   public boolean reachesLeader() {
     return leaders.leads() || leaders.silentMillis() < shared.stallMillis();
   }
 
-  /**
-   * Returns why clients are better served by another node, although the replica is in service and a
-   * leader may be known; else null. Touches no disk.
-   */
+  /**  Returns why clients should prefer another node even though the replica is in service and a leader may be known, or null if there is no such reason. Does not access the disk.
+ */
   public @Nullable String impairment() {
     String own = replica.impairment();
     return own != null || reachesLeader() || leaders.leaderHint() == null
@@ -308,44 +313,41 @@ public final class ReplicatedShard implements Shard {
         : "has a leader that does not answer this node on its gRPC port";
   }
 
-  /** Writes an entry that changes nothing. */
+  /**  Writes a no-op entry.
+ */
   public CompletableFuture<Long> writeEmptyEntry() {
     long noVersion = -1;
     return submit(new ReplaceClusterMap(noVersion, ByteString.EMPTY));
   }
 
-  /**
-   * Returns why nothing may be changed yet; null if changes are allowed. The state that this
-   * replica has applied decides: a log entry opens the shard, so what is submitted after that also
-   * follows it in the log. Without a replica that serves, the last state that another replica
-   * reported decides, and then the leader.
-   */
+  /**  Returns an error if the shard is not yet open for writes, or null otherwise. The check uses the local replica's applied state: a log entry opens the shard, so any later submission follows that entry in the log. Without a serving replica, the check uses the state last reported by a remote replica, and the leader has the final say.
+ */
   private @Nullable BrokerException notOpen() {
     return archive == null || leaders.problem() != null || isPastOpening()
         ? null
         : archive.notOpen(number, appliedState());
   }
 
-  /**
-   * Returns whether the shard needs no opening. With an archive, a shard opens before its level
-   * rises. So one at level 3 is either open, or has run without an archive that is being enabled.
-   */
+  /**  Returns whether the shard does not need to be opened. With an archive, a shard opens before its level is raised. A shard at level 3 is therefore either open, or previously ran without the archive that is now being enabled.
+ */
   private boolean isPastOpening() {
     try {
       return replica.serves()
           ? reader.level() >= FeatureLevel.ISOLATION
           : others.exist() && hasLevel(FeatureLevel.ISOLATION);
     } catch (StoreException e) {
-      return false; // it has just stopped serving
+      return false; // the replica just stopped serving
     }
   }
 
-  /** Returns whether this node's replica accepts no changes until its archive is open. */
+  /**  Returns whether the local replica is rejecting writes until its archive is open.
+ */
   public boolean awaitsOpening() {
     return archive != null && !state().open() && !isPastOpening();
   }
 
-  /** Returns the newest loss that a read has found since the last call; null if there is none. */
+  /**  Returns the most recent loss detected by a read since the last call, or null if there is none.
+ */
   public @Nullable LostRange takeLoss() {
     return local.archive.takeLoss();
   }
@@ -368,7 +370,8 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /** Appends what another node sent with {@link Peers#forward}; fails if this one does not lead. */
+  /**  Appends submissions received through {@link Peers#forward}. Fails if this node is not the leader.
+ */
   public CompletableFuture<List<Outcome>> submit(List<Submission> submissions) {
     if (!leaders.leads()) {
       return CompletableFuture.failedFuture(notLeading());
@@ -389,19 +392,22 @@ public final class ReplicatedShard implements Shard {
   }
 
   private RuntimeException notLeading() {
-    // Without a replica, this is the last leader that it heard of; the asking node may know none.
+    // Without a local replica, this is only the last known leader, but the caller may have no hint
+    // at all.
     String leader = leaders.leaderHint();
     return leader == null || leader.equals(shared.selfId)
         ? new IllegalStateException("shard " + number + " is not led by this node")
         : new NotLeaderException(number, leader);
   }
 
-  /** Returns whether all change the cluster map, which must be writable before a shard is open. */
+  /**  Returns whether all submissions change the cluster map, which must be writable before a shard is open.
+ */
   private static boolean areOfTheClusterMap(List<Submission> submissions) {
     return submissions.stream().allMatch(s -> s.command() instanceof ReplaceClusterMap);
   }
 
-  /** Proposes a command that may be applied twice; fails if this node does not lead. */
+  /**  Proposes a command that may be applied twice; fails if this node is not the leader.
+ */
   public CompletableFuture<Outcome> propose(Command command) {
     BrokerException tooNew = shared.directory.refusal(command.minLevel());
     return tooNew != null
@@ -409,12 +415,14 @@ public final class ReplicatedShard implements Shard {
         : entries.add(new Submission(Submission.NO_ORIGIN, 0, command));
   }
 
-  /** Returns whether this node's replica leads and accepts entries. */
+  /**  Returns whether this node's replica is the leader and accepts entries.
+ */
   public boolean leads() {
     return leaders.leads();
   }
 
-  /** Returns the Raft term in which this node's replica leads; empty if it does not lead. */
+  /**  Returns the Raft term in which this node's replica leads, or empty if it is not the leader.
+ */
   public OptionalLong leadingTerm() {
     RaftState state = leads() ? local.raftState().exceptionally(stopped -> null).join() : null;
     return state != null && state.leads() ? OptionalLong.of(state.term()) : OptionalLong.empty();
@@ -437,7 +445,7 @@ public final class ReplicatedShard implements Shard {
     if (!elsewhere || replica.serves()) {
       try {
         CompletableFuture<MessageRange> here = local.readNow(subject, fromId, maxBytes);
-        // If the caller knows of a higher id, this replica may be being rebuilt: do not wait.
+        // If the caller knows a higher ID, this replica may be rebuilding, so do not wait for it.
         if (!elsewhere
             || !here.isDone()
             || here.isCompletedExceptionally()
@@ -489,7 +497,8 @@ public final class ReplicatedShard implements Shard {
 
   @Override
   public CompletableFuture<Void> readBarrier() {
-    // While this node's replica serves, the caller's next read goes there, so no other will do.
+    // While the local replica is serving, it handles the caller's next read, so the barrier must be
+    // local too.
     return replica.serves() ? local.readBarrier() : anywhere(ShardQueries::readBarrier);
   }
 
@@ -503,7 +512,8 @@ public final class ReplicatedShard implements Shard {
     return atOwner(subject, owner -> owner.anywhere(owner.unlessMoved(subject, query)));
   }
 
-  /** Asks a subject's shard. A replica that refuses because of a split also reports that split. */
+  /**  Queries the shard that owns a subject. A replica that rejects the query because of a split also reports the split.
+ */
   private <T extends @Nullable Object> CompletableFuture<T> atOwner(
       Subject subject, Function<ReplicatedShard, CompletableFuture<T>> query) {
     ReplicatedShard owner = owner(subject);
@@ -516,7 +526,8 @@ public final class ReplicatedShard implements Shard {
                     : atOwner(subject, query));
   }
 
-  /** Returns a query that ends the search for a replica once its subject has left this shard. */
+  /**  Wraps a query so that replica failover stops once the subject has moved to another shard.
+ */
   private <T extends @Nullable Object> Function<ShardQueries, CompletableFuture<T>> unlessMoved(
       Subject subject, Function<ShardQueries, CompletableFuture<T>> query) {
     return reads ->
@@ -526,7 +537,8 @@ public final class ReplicatedShard implements Shard {
                 new BrokerException(Reason.SHARD_INVALID, "shard " + number + " was split"));
   }
 
-  /** Asks this node's replica if it serves, otherwise the replicas of other nodes, if any. */
+  /**  Queries the local replica if it is serving, and otherwise any remote replicas.
+ */
   private <T extends @Nullable Object> CompletableFuture<T> anywhere(
       Function<ShardQueries, CompletableFuture<T>> query) {
     if (!others.exist()) {
@@ -553,7 +565,7 @@ public final class ReplicatedShard implements Shard {
           .maxBodyBytesInMemory(subject)
           .orElseGet(() -> settings.get(subject).maxBodyBytes());
     } catch (StoreException e) {
-      return 0; // it has just stopped serving
+      return 0; // the replica just stopped serving
     }
   }
 
@@ -573,7 +585,7 @@ public final class ReplicatedShard implements Shard {
       return replica.serves()
           && Math.max(fromId, reader.firstId(subject)) > reader.evictedId(subject);
     } catch (StoreException e) {
-      return false; // it has just stopped serving
+      return false; // the replica just stopped serving
     }
   }
 
@@ -606,32 +618,29 @@ public final class ReplicatedShard implements Shard {
     }
   }
 
-  /** Returns this node's replica alone, for requests of other nodes. */
+  /**  Returns a view of the local replica only, for serving peer requests.
+ */
   public ShardQueries local() {
     return local;
   }
 
-  /**
-   * Reads as {@link ShardQueries#read} does, but only this node's replica, on the calling thread.
-   * The future is complete unless the archive has the messages.
-   *
-   * @throws StoreException if the replica cannot be read
-   */
+  /**  Like {@link ShardQueries#read}, but reads only the local replica, on the calling thread. The future is already complete unless the messages must be read from the archive.
+ * @throws StoreException if the replica cannot be read
+ */
   public CompletableFuture<MessageRange> readHere(Subject subject, long fromId, int maxBytes) {
     return local.readNow(subject, fromId, maxBytes);
   }
 
-  /**
-   * Finds the first id at or after a time in what this node's replica has applied; works like
-   * {@link #readHere}.
-   */
+  /**  Finds the first ID at or after a time in the local replica's applied state; works like {@link #readHere}.
+ */
   public CompletableFuture<Long> firstIdHere(Subject subject, long timeMillis) {
     return timeMillis == 0
         ? CompletableFuture.completedFuture(1L)
         : local.firstIdNow(subject, timeMillis);
   }
 
-  /** Returns what this node's replica has applied. */
+  /**  Returns a reader for the local replica's applied state.
+ */
   public ShardReader reader() {
     return reader;
   }
@@ -656,7 +665,8 @@ public final class ReplicatedShard implements Shard {
                 number, leader == null ? "a member that has one" : leader)));
   }
 
-  /** Accepts no more publishes; completes when those in progress are answered. */
+  /**  Stops accepting publishes. The future completes when all in-flight publishes have completed.
+ */
   public CompletableFuture<Void> close() {
     return groupCommit.close();
   }

@@ -9,9 +9,7 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import org.raftbroker.message.Layout;
 
-/**
- * This node's {@link ReplicatedShard}s. It learns of a split from whatever comes first: its own
- * replica, the cluster map, or another node's answer. Any thread; nothing blocks.
+/**  This node's {@link ReplicatedShard}s. The node learns about a split from whichever source reports it first: its own replica, the cluster map, or a peer's response. Thread-safe and non-blocking.
  */
 public final class ReplicatedShards implements Shards {
   private final IntFunction<ReplicatedShard> create;
@@ -24,9 +22,9 @@ public final class ReplicatedShards implements Shards {
   private volatile List<ReplicatedShard> all;
   private volatile Layout layout;
 
-  /**
-   * @param create makes the shard with a number; called once for each, in their order
-   */
+  /** 
+ * @param create creates the shard with the given number; called once per shard, in ascending order
+ */
   public ReplicatedShards(Layout known, IntFunction<ReplicatedShard> create) {
     this.create = create;
     this.layout = known;
@@ -34,16 +32,15 @@ public final class ReplicatedShards implements Shards {
     this.all = List.copyOf(prepared);
   }
 
-  /**
-   * Passes every shard to a watcher, in the order of their numbers: the existing ones now, and each
-   * new one before it is used. The watcher must not block.
-   */
+  /**  Passes every shard to a watcher in ascending order: existing shards immediately, and each new shard before its first use. The watcher must not block.
+ */
   public synchronized void watch(Consumer<ReplicatedShard> watcher) {
     prepared.forEach(watcher);
     watchers.add(watcher);
   }
 
-  /** Returns a list that has something for every shard, including those of later splits. */
+  /**  Returns a list with one mapped element per shard, which grows as shards are split.
+ */
   public <T> List<T> map(Function<ReplicatedShard, T> partOf) {
     List<T> parts = new CopyOnWriteArrayList<>();
     watch(shard -> parts.add(partOf.apply(shard)));

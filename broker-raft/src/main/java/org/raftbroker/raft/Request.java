@@ -26,10 +26,8 @@ record Request(
     this(messages, command, bytes, deadline, new CompletableFuture<>());
   }
 
-  /**
-   * Adds it to {@code moved} if its subjects are in a range, otherwise to {@code kept}. If only
-   * some are, each list gets a part, and the outcomes of both complete this one.
-   */
+  /**  Adds this request to {@code moved} if its subjects are in the range, and otherwise to {@code kept}. A request with subjects on both sides is split, and completes when both parts have completed.
+ */
   void divide(HashRange range, List<Request> kept, List<Request> moved) {
     if (command != null) {
       boolean moves = command instanceof SubjectCommand one && range.contains(one.subject());
@@ -53,7 +51,8 @@ record Request(
             leaving.outcome, (first, second) -> Outcome.merged(first, second, moves)));
   }
 
-  /** Returns the number of IDs in its outcome. */
+  /**  Returns the number of IDs in the request's outcome.
+ */
   int size() {
     return command == null ? messages.size() : 1;
   }
@@ -67,7 +66,8 @@ record Request(
         : messages.stream().map(NewMessage::subject).toList();
   }
 
-  /** Returns the name of the tenant that owns its first subject. */
+  /**  Returns the name of the tenant that owns the request's first subject.
+ */
   String tenant(Tenants tenants) {
     if (command instanceof SubjectCommand one) {
       return tenants.nameOf(one.subject());
@@ -75,11 +75,9 @@ record Request(
     return messages.isEmpty() ? "" : tenants.nameOf(messages.get(0).subject());
   }
 
-  /**
-   * Returns consecutive parts, whose outcomes complete this request.
-   *
-   * @param startsPart whether the message at a position, from 1 on, starts a new part
-   */
+  /**  Splits this request into consecutive parts, whose outcomes complete this request.
+ * @param startsPart whether the message at a given index (1 or higher) starts a new part
+ */
   List<Request> split(IntPredicate startsPart) {
     List<Request> parts = new ArrayList<>();
     int from = 0;
@@ -97,7 +95,8 @@ record Request(
     return parts;
   }
 
-  /** Returns the outcomes of consecutive parts as one. */
+  /**  Concatenates the outcomes of consecutive parts.
+ */
   static CompletableFuture<Outcome> joined(List<Request> parts) {
     return parts.size() == 1
         ? parts.get(0).outcome

@@ -9,17 +9,21 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 
-/** All shards of the cluster, as far as this node knows. Splits add more. Any thread. */
+/**  All shards of the cluster, as far as this node knows. Splits add more. Thread-safe.
+ */
 public interface Shards {
   Layout layout();
 
-  /** Returns the shards by number. The list does not change, and covers every earlier layout. */
+  /**  Returns the shards by number. The list is immutable, and covers every earlier layout.
+ */
   List<? extends Shard> all();
 
-  /** Records that splits have made so many shards. Earlier counts change nothing. */
+  /**  Records that splits have increased the shard count. Outdated counts are ignored.
+ */
   void extendTo(int count);
 
-  /** Returns a subject's shard. If that is split later, it passes calls on to the right half. */
+  /**  Returns a subject's shard. If the shard is split later, it forwards calls to the correct half.
+ */
   default Shard of(Subject subject) {
     int number = layout().shardOf(subject);
     return all().get(number);
@@ -36,10 +40,8 @@ public interface Shards {
     return all.get(number);
   }
 
-  /**
-   * Returns what a list has for a shard that another node has named. That node may have learned of
-   * a split first, so a missing one is {@link Reason#REPLICA_UNAVAILABLE}.
-   */
+  /**  Returns the list element for a shard number received from a peer. The peer may have learned about a split first, so an unknown shard results in {@link Reason#REPLICA_UNAVAILABLE}.
+ */
   static <T> T get(List<T> byShard, int number) {
     if (number < 0 || number >= byShard.size()) {
       throw new BrokerException(
@@ -49,10 +51,8 @@ public interface Shards {
     return byShard.get(number);
   }
 
-  /**
-   * Does something that relies on a layout, and does it again if that turns out to be outdated. So
-   * it may take effect twice.
-   */
+  /**  Runs an action that depends on the layout, and reruns it if the layout turns out to be stale. The action may therefore take effect twice.
+ */
   default <T extends @Nullable Object> CompletableFuture<T> withLayout(
       Function<Layout, CompletableFuture<T>> action) {
     Layout used = layout();

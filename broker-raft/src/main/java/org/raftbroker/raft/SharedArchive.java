@@ -10,15 +10,12 @@ import org.raftbroker.storage.Archive;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.ArchiveState;
 
-/**
- * What a shard needs to know about the archive: how to read it, and how far it may be behind. Any
- * thread; never blocks.
- *
- * @param maxBacklogBytes most bytes of frames in all shards that are not archived yet; a shard that
- *     has reached its share gives out no more ids
+/**  Gives a shard read access to the archive, and limits the archive backlog. Thread-safe; never blocks.
+ * @param maxBacklogBytes maximum total size of unarchived frames across all shards; a shard that reaches its share stops assigning IDs
  */
 public record SharedArchive(Archive archive, long maxBacklogBytes) {
-  /** Returns why the shard may change nothing yet; null if it may. */
+  /**  Returns an error if the shard is not yet open for writes, or null otherwise.
+ */
   @Nullable BrokerException notOpen(int shard, ArchiveState state) {
     return state.open()
         ? null
@@ -30,7 +27,8 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
                 shard));
   }
 
-  /** Returns why the shard may give out no more ids now; null if it may. */
+  /**  Returns an error if the shard must stop assigning IDs, or null otherwise.
+ */
   @Nullable BrokerException full(HashRange shard, ArchiveState state) {
     long shareBytes = maxBacklogBytes / shard.modulus();
     boolean full = state.backlogBytes() >= shareBytes || state.hasTooManyIds();
@@ -49,7 +47,8 @@ public record SharedArchive(Archive archive, long maxBacklogBytes) {
                 ArchiveState.MAX_BACKLOG_IDS));
   }
 
-  /** Returns the read, with errors for the client in place of failures of the archive. */
+  /**  Translates the archive failures of a read into client-facing errors.
+ */
   public static <T extends @Nullable Object> CompletableFuture<T> refusing(
       CompletableFuture<T> read) {
     return read.exceptionallyCompose(

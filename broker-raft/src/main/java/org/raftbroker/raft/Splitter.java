@@ -10,23 +10,20 @@ import org.raftbroker.raft.command.Command.PruneSubjects;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.storage.SplitState;
 
-/**
- * Splits a shard that this node leads when it is that shard's turn, and prunes it afterwards. It
- * remembers nothing, so any leader can continue. Any thread; nothing blocks.
+/**  Splits a shard that this node leads when it is that shard's turn, and prunes it afterwards. Stateless, so any leader can resume the work. Thread-safe and non-blocking.
  */
 public record Splitter(ReplicatedShard shard, Shards shards) {
-  /** Returns whether the next split on the way to so many shards is that of this one. */
+  /**  Returns whether this shard is the next to split on the way to {@code targetShards}.
+ */
   public boolean isNext(int targetShards) {
     Layout layout = shards.layout();
     return layout.count() < targetShards
         && layout.parentOf(layout.count()).number() == shard.number();
   }
 
-  /**
-   * Proposes the split if it is next, and the new shard of the one before it works.
-   *
-   * @param voters the shard's, with their Raft addresses; all should be able to take part
-   */
+  /**  Proposes the split if this shard is next and the child of the previous split is running.
+ * @param voters the shard's voters and their Raft addresses; all of them should be available
+ */
   public CompletableFuture<?> splitIfNext(int targetShards, Map<String, String> voters) {
     Layout layout = shards.layout();
     HashRange range = layout.parentOf(layout.count());
@@ -42,7 +39,8 @@ public record Splitter(ReplicatedShard shard, Shards shards) {
         .thenCompose(works -> shard.propose(new SplitShard(range, voters)));
   }
 
-  /** Prunes one entry's worth. Returns whether it got further; not while the archive is behind. */
+  /**  Prunes as much as fits in one entry. Returns whether it made progress, which is not possible while the archive is behind.
+ */
   public CompletableFuture<Boolean> pruneSome() {
     SplitState before = shard.leads() ? shard.reader().split() : SplitState.NONE;
     if (!before.isPruning()) {

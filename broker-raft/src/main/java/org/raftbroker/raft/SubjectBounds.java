@@ -8,10 +8,8 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * The ids of a subject that can be read; an unknown one has first id 1, and head 0.
- *
- * @param lost what each recovery of the shard has lost, oldest first
+/**  A subject's readable ID range. An unknown subject has first ID 1 and head 0.
+ * @param lost the history lost in each recovery of the shard, oldest first
  */
 public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
   public SubjectBounds {
@@ -23,7 +21,8 @@ public record SubjectBounds(long firstId, long head, List<LostHistory> lost) {
     this(firstId, head, List.of());
   }
 
-  /** Reads a subject's bounds. May touch the disk. */
+  /**  Reads a subject's bounds. May access the disk.
+ */
   public static SubjectBounds read(ShardReader reader, Subject subject) {
     SubjectState state = reader.subject(subject);
     List<LostHistory> lost = LostHistory.of(subject, state, reader);

@@ -1,6 +1,4 @@
-/**
- * The entry to ordering: finds a subject's shard, combines many publishes into few log entries, and
- * defines the interface to the log. Depends neither on a Raft implementation nor on clients.
+/**  The entry point for replication. Routes subjects to shards, batches publishes into log entries, and defines the log interface. Depends on neither a Raft implementation nor clients.
  */
 @NullMarked
 package org.raftbroker.raft;

@@ -1,6 +1,7 @@
 package org.raftbroker.raft;
 
-/** Peers that accept or refuse submissions, but answer no queries. */
+/**  Peers that accept or reject submissions, but do not serve queries.
+ */
 public interface ForwardingPeers extends Peers {
   @Override
   default ShardQueries replica(String memberId, int shard) {

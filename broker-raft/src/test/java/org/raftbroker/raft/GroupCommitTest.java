@@ -69,7 +69,7 @@ class GroupCommitTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-  void whateverFailsOnTheWayEachMessageIsAppliedOnceAndInOrder(long seed) throws Exception {
+  void appliesEachMessageOnceAndInOrderDespiteFailures(long seed) throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), seed)) {
       GroupCommit here = groupCommit("n1", log, PATIENT);
@@ -91,7 +91,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void aPublishThatNobodyAcknowledgesIsRefusedInTime() throws Exception {
+  void unacknowledgedPublishTimesOut() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.goDeaf();
@@ -106,7 +106,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void waitingCommandsShareEntriesAndKeepTheirPlaceAmongMessages() throws Exception {
+  void queuedCommandsShareEntriesAndStayOrderedWithMessages() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.goDeaf();
@@ -148,7 +148,8 @@ class GroupCommitTest {
     }
   }
 
-  /** One batch to subjects with many groups made an entry that no replica could apply. */
+  /**  Regression test: one batch for subjects with many groups produced an entry that no replica could apply.
+ */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void splitsACostlyBatchAndServesOtherTenantsInBetween(boolean senderKnowsGroups)
@@ -224,7 +225,8 @@ class GroupCommitTest {
     }
   }
 
-  /** Bytes in flight counted against all tenants, so one message could fill the whole limit. */
+  /**  Regression test: in-flight bytes counted against all tenants, so one message could fill the whole limit.
+ */
   @Test
   void aLargeMessageInFlightLeavesRoomForOtherTenants() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
@@ -263,7 +265,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void whatWaitsIsBounded() throws Exception {
+  void boundsPendingRequests() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       log.goDeaf();
@@ -292,7 +294,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void aClosedOneTakesNoMore() throws Exception {
+  void rejectsRequestsAfterClose() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 1)) {
       GroupCommit commit = groupCommit("n1", log, PATIENT);
@@ -305,7 +307,7 @@ class GroupCommitTest {
   }
 
   @Test
-  void aListLargerThanABatchStaysOneUnit() throws Exception {
+  void doesNotSplitAPublishLargerThanABatch() throws Exception {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         UnreliableLog log = new UnreliableLog(stores.open(directory), 7)) {
       GroupCommit commit = groupCommit("n1", log, PATIENT);
@@ -374,10 +376,8 @@ class GroupCommitTest {
     return new NewMessage(ORDERS, ByteString.copyFromUtf8(body), 0, Map.of(), null);
   }
 
-  /**
-   * A log with the faults of a leader change: it loses entries, applies some without an answer, and
-   * answers late and out of order. It applies entries with the real rules to a real store.
-   */
+  /**  A log that simulates the faults of a leader change: it loses entries, applies some without a response, and responds late and out of order. It applies entries with the real rules to a real store.
+ */
   private final class UnreliableLog implements ReplicatedLog, AutoCloseable {
     private final RocksShardStore store;
     private final Random random;

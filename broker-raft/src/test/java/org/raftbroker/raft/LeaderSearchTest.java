@@ -45,7 +45,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void whoTookTheLastSubmissionLeads() {
+  void treatsMemberThatAcceptedLastSubmissionAsLeader() {
     send("n2");
 
     assertThat(search.leaderId()).isEqualTo("n2");
@@ -54,7 +54,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void whoDoesNotLeadNamesTheLeader() {
+  void followsLeaderHintFromNonLeader() {
     refusalByMember.put("n1", new NotLeaderException(SHARD, "n3"));
 
     send(search.leaderId());
@@ -64,7 +64,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void replicasAreAskedOneAfterTheOtherWhereNobodyIsNamed() {
+  void triesReplicasInTurnWithoutALeaderHint() {
     refuseAll();
 
     for (int i = 0; i < 6; i++) {
@@ -76,7 +76,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void deadLeaderIsNotAskedAgainBecauseAnOldFollowerStillNamesIt() {
+  void ignoresStaleHintToDeadLeader() {
     send("n3");
     refusalByMember.put("n3", gone());
     refusalByMember.put("n1", new NotLeaderException(SHARD, "n3"));
@@ -87,9 +87,10 @@ final class LeaderSearchTest {
     assertThat(search.leaderId()).isEqualTo("n2");
   }
 
-  /** Two nodes do this after the shard has moved away from both. */
+  /**  This happens between two nodes after the shard has moved away from both.
+ */
   @Test
-  void twoThatNameEachOtherAreNotAskedForEver() {
+  void breaksRedirectLoopBetweenTwoMembers() {
     refusalByMember.put("n1", new NotLeaderException(SHARD, "n2"));
     refusalByMember.put("n2", new NotLeaderException(SHARD, "n1"));
 
@@ -100,7 +101,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void nobodyLeadsOnceAllHaveDeniedAndNotBefore() {
+  void reportsLeaderlessOnlyAfterAllReplicasDenyLeadership() {
     refuseAll();
 
     send("n1");
@@ -114,7 +115,7 @@ final class LeaderSearchTest {
 
   /** An hour-old failure must not make the next one look like an hour without a leader. */
   @Test
-  void oldDenialsDoNotMakeTheTimeWithoutALeaderLonger() {
+  void oldDenialsDoNotExtendLeaderlessTime() {
     refusalByMember.put("n1", gone());
     send("n1");
     passMillis(3_600_000);
@@ -126,7 +127,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void whileNobodyLeadsAllAreAskedNowAndThenAndTheOneThatTakesItEndsTheSearch() {
+  void pollsAllReplicasUntilALeaderAccepts() {
     refuseAll();
     replicas.forEach(this::send);
     asked.clear();
@@ -143,7 +144,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void ownReplicaKnowsWhileItServes() {
+  void usesLeaderKnownToLocalReplicaWhileServing() {
     send("n2");
     serves = true;
     own.leader = null;
@@ -153,7 +154,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void withoutOtherReplicasTheOwnOneIsAllThereIs() {
+  void reliesOnLocalReplicaIfNoOthersExist() {
     replicas = List.of("n4");
     own.problem = "damaged";
 
@@ -163,14 +164,14 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void ownProblemIsNoneOfThePublisherWhereOthersServe() {
+  void hidesLocalReplicaProblemWhileOtherReplicasServe() {
     own.problem = "damaged";
 
     assertThat(search.problem()).isNull();
   }
 
   @Test
-  void aLeaderWithFullDisksIsReachedAndItsRefusalRemembered() {
+  void recordsDiskFullErrorFromReachableLeader() {
     BrokerException full = new BrokerException(Reason.DISK_FULL, "no room");
     refusalByMember.put("n1", full);
 
@@ -187,7 +188,7 @@ final class LeaderSearchTest {
   }
 
   @Test
-  void silenceCountsFromTheFirstProbeThatALeaderDidNotAnswer() {
+  void measuresSilenceFromFirstUnansweredProbe() {
     serves = true;
     own.leader = "n1";
     search.probe(100);
@@ -206,7 +207,8 @@ final class LeaderSearchTest {
     assertThat(search.silentMillis()).isZero();
   }
 
-  /** Otherwise a leader that stalls would say that the shard has had none since its start. */
+  /**  Otherwise a stalled leader would report that the shard has been leaderless since startup.
+ */
   @Test
   void probesThatFailedWhileTheReplicaServedDoNotCountAfterwards() {
     serves = true;

@@ -18,23 +18,24 @@ class LingerTest {
   private final Linger linger = new Linger(timer, over::countDown);
 
   @Test
-  void aLoneCallerNeverWaits() {
+  void singleCallerNeverLingers() {
     assertThat(linger.goesOn(1, 300)).as("the first message").isFalse();
     linger.answered(1, 0, now - 2 * MILLIS);
     assertThat(linger.goesOn(1, 300)).isFalse();
   }
 
   @Test
-  void messagesWaitUntilAllCallersAreBack() throws Exception {
+  void lingersUntilAllSynchronousCallersSendAgain() throws Exception {
     linger.answered(8, 2, now - 2 * MILLIS);
     assertThat(linger.goesOn(9, 2_700)).isTrue();
     assertThat(linger.goesOn(10, 3_000)).isFalse();
     assertThat(over.await(30, TimeUnit.SECONDS)).as("the timer sends what waits").isTrue();
   }
 
-  /** Every round once waited for callers that were not coming, which doubled the latency. */
+  /**  Regression test: every round waited for callers that were not coming, which doubled the latency.
+ */
   @Test
-  void messagesThatArriveAtTheirOwnPaceWaitOnlyInRareTrials() {
+  void asynchronousTrafficLingersOnlyInOccasionalTrials() {
     int waits = 0;
     for (int round = 0; round < 160; round++) {
       linger.answered(6, 6, now - 2 * MILLIS);
@@ -45,13 +46,13 @@ class LingerTest {
   }
 
   @Test
-  void aFewMessagesThatMetByChanceDelayNoOther() {
+  void smallCoincidentalBatchDoesNotTriggerLinger() {
     linger.answered(3, 0, now - 2 * MILLIS);
     assertThat(linger.goesOn(1, 300)).isFalse();
   }
 
   @Test
-  void theyWaitNoLongerThanTheLastEntryTook() {
+  void lingersNoLongerThanPreviousEntryTook() {
     linger.answered(8, 2, now - 2 * MILLIS);
     now += 2 * MILLIS - 1;
     assertThat(linger.goesOn(4, 1_200)).isTrue();
@@ -60,14 +61,14 @@ class LingerTest {
   }
 
   @Test
-  void aSlowEntryDelaysTheNextByMillisecondsOnly() {
+  void capsLingerAfterASlowEntry() {
     linger.answered(8, 2, now - 10_000 * MILLIS);
     now += 5 * MILLIS;
     assertThat(linger.goesOn(4, 1_200)).isFalse();
   }
 
   @Test
-  void aLargeEntryLeavesAtOnce() {
+  void sendsLargeEntryImmediately() {
     linger.answered(8, 2, now - 2 * MILLIS);
     assertThat(linger.goesOn(4, 16 << 10)).isFalse();
   }

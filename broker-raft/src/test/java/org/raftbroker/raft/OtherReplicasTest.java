@@ -20,7 +20,8 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/** The node n9, which asks the replicas on n1, n2 and n3. */
+/**  Tests node n9, which queries the replicas on n1, n2 and n3.
+ */
 final class OtherReplicasTest {
   private static final int SHARD = 7;
   private static final long PATIENCE_MILLIS = 300;
@@ -46,7 +47,7 @@ final class OtherReplicasTest {
   }
 
   @Test
-  void whoAnsweredLastIsAskedFirst() {
+  void prefersReplicaThatRespondedLast() {
     failureByMember.put("n1", new IllegalStateException("gone"));
 
     assertThat(ask()).isEqualTo("n2");
@@ -55,7 +56,7 @@ final class OtherReplicasTest {
   }
 
   @Test
-  void refusalForAReasonOfTheQuestionIsTheAnswer() {
+  void returnsQueryErrorWithoutFailover() {
     failureByMember.put("n1", new BrokerException(Reason.ID_RESERVED, "5 was reserved"));
 
     assertThatThrownBy(this::ask)
@@ -66,7 +67,7 @@ final class OtherReplicasTest {
   }
 
   @Test
-  void replicaThatDoesNotServeIsPassedOver() {
+  void skipsReplicaThatIsNotServing() {
     failureByMember.put("n1", new BrokerException(Reason.REPLICA_UNAVAILABLE, "damaged"));
     failureByMember.put("n2", new BrokerException(Reason.NO_QUORUM, "no leader"));
 
@@ -74,14 +75,14 @@ final class OtherReplicasTest {
   }
 
   @Test
-  void replicaThatTimesOutIsPassedOver() {
+  void skipsReplicaThatTimesOut() {
     failureByMember.put("n1", new BrokerException(Reason.TIMED_OUT, "too slow"));
 
     assertThat(ask()).isEqualTo("n2");
   }
 
   @Test
-  void goesRoundAgainBecauseReplicasComeBack() {
+  void retriesAllReplicasUntilOneRecovers() {
     placed = List.of("n9");
     var unused = timer.schedule(() -> placed = List.of("n4"), 100, TimeUnit.MILLISECONDS);
 
@@ -89,7 +90,7 @@ final class OtherReplicasTest {
   }
 
   @Test
-  void givesUpInTimeAndSaysWhomItAsked() {
+  void timesOutWithErrorListingTriedReplicas() {
     for (String id : List.of("n1", "n2", "n3")) {
       failureByMember.put(id, new IllegalStateException("gone"));
     }
@@ -105,13 +106,14 @@ final class OtherReplicasTest {
   }
 
   @Test
-  void thereAreNoneIfOnlyThisNodeHasOne() {
+  void hasNoRemoteReplicasIfOnlyLocalReplicaExists() {
     assertThat(replicas.exist()).isTrue();
     placed = List.of("n9");
     assertThat(replicas.exist()).isFalse();
   }
 
-  /** Asks the replicas, and returns the id of the node that answered. */
+  /**  Asks the replicas, and returns the ID of the node that responded.
+ */
   private String ask() {
     List<String> answered = new ArrayList<>();
     return replicas

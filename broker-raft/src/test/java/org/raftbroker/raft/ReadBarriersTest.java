@@ -23,7 +23,7 @@ final class ReadBarriersTest {
   private final ReadBarriers barriers = new ReadBarriers(timer, this::begin);
 
   @Test
-  void thoseWhoComeMeanwhileShareTheNextOne() throws InterruptedException {
+  void callersArrivingDuringABarrierShareTheNextBarrier() throws InterruptedException {
     CompletableFuture<Void> first = barriers.await();
     CompletableFuture<Void> second = barriers.await();
     CompletableFuture<Void> third = barriers.await();
@@ -38,7 +38,7 @@ final class ReadBarriersTest {
   }
 
   @Test
-  void aCallerThatAsksAgainAtOnceSharesTheNextOne() throws InterruptedException {
+  void pollingCallerSharesTheNextBarrier() throws InterruptedException {
     CompletableFuture<Void> again = barriers.await().thenCompose(passed -> barriers.await());
     CompletableFuture<Void> other = barriers.await();
 
@@ -50,7 +50,7 @@ final class ReadBarriersTest {
   }
 
   @Test
-  void oneThatFailsDoesNotHoldUpTheNext() throws InterruptedException {
+  void failedBarrierDoesNotBlockTheNextBarrier() throws InterruptedException {
     CompletableFuture<Void> first = barriers.await();
     CompletableFuture<Void> second = barriers.await();
 

@@ -25,7 +25,7 @@ class ReadIndexTest {
   private @Nullable String leaderId = "n2";
 
   @Test
-  void aFollowerAsksTheLeaderOnly() {
+  void followerQueriesOnlyTheLeader() {
     stands("n1", 4, false, 90, THREE, NONE);
     stands("n2", 4, true, 100, THREE, NONE);
 
@@ -34,7 +34,7 @@ class ReadIndexTest {
   }
 
   @Test
-  void aLeaderIsConfirmedByOneOther() {
+  void oneFollowerIsEnoughToConfirmLeader() {
     stands("n1", 4, true, 100, THREE, NONE);
     stands("n3", 4, false, 90, THREE, NONE);
 
@@ -42,7 +42,7 @@ class ReadIndexTest {
   }
 
   @Test
-  void aLeaderThatWasDeposedWithoutKnowingItIsNotBelieved() {
+  void rejectsStaleLeaderThatIsUnawareOfNewTerm() {
     stands("n1", 4, true, 100, THREE, NONE);
     stands("n3", 5, false, 90, THREE, NONE);
 
@@ -50,7 +50,7 @@ class ReadIndexTest {
   }
 
   @Test
-  void aLeaderThatThisNodeKnowsToBeDeposedIsNotBelieved() {
+  void rejectsLeaderKnownToBeDeposed() {
     stands("n1", 5, false, 90, THREE, NONE);
     stands("n2", 4, true, 100, THREE, NONE);
 
@@ -58,7 +58,7 @@ class ReadIndexTest {
   }
 
   @Test
-  void whoDoesNotLeadIsNotBelieved() {
+  void rejectsIndexFromNonLeader() {
     stands("n1", 4, false, 90, THREE, NONE);
     stands("n2", 4, false, 100, THREE, NONE);
 
@@ -66,7 +66,7 @@ class ReadIndexTest {
   }
 
   @Test
-  void withoutAMajorityNothingIsKnown() {
+  void failsWithoutQuorum() {
     stands("n1", 4, true, 100, THREE, NONE);
 
     assertThatThrownBy(this::find).hasMessageContaining("no majority confirms");
@@ -76,7 +76,7 @@ class ReadIndexTest {
   }
 
   @Test
-  void whileVotersChangeBothMajoritiesAreNeeded() {
+  void jointConsensusRequiresBothMajorities() {
     Set<String> later = Set.of("n1", "n4", "n5");
     stands("n1", 4, true, 100, later, THREE);
     stands("n4", 4, false, 90, later, THREE);
@@ -87,7 +87,7 @@ class ReadIndexTest {
   }
 
   @Test
-  void aReplicaThatDoesNotVoteDoesNotCount() {
+  void nonVoterDoesNotCountTowardsQuorum() {
     Set<String> others = Set.of("n2", "n3", "n4");
     stands("n1", 4, false, 90, others, NONE);
     stands("n2", 4, true, 100, others, NONE);

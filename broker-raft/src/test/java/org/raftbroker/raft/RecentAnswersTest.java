@@ -15,7 +15,7 @@ final class RecentAnswersTest {
       new RecentAnswers<>(SystemScheduler.create("timer", 1), 2, -1, this::ask);
 
   @Test
-  void unknownUntilAnsweredAndAskedOnce() {
+  void returnsPlaceholderAndSendsOneRequestUntilFirstResponse() {
     assertThat(answers.get("a")).isEqualTo(-1);
     assertThat(answers.get("a")).isEqualTo(-1);
     assertThat(asked).containsExactly("a");
@@ -27,7 +27,7 @@ final class RecentAnswersTest {
   }
 
   @Test
-  void failedQuestionKeepsWhatIsKnownAndIsNotRepeatedAtOnce() {
+  void failedRefreshKeepsCachedValueAndBacksOff() {
     assertThat(answers.get("a")).isEqualTo(-1);
     pending.get(0).completeExceptionally(new IllegalStateException("nobody answers"));
 
@@ -36,7 +36,7 @@ final class RecentAnswersTest {
   }
 
   @Test
-  void leastRecentlyWantedGoes() {
+  void evictsLeastRecentlyUsedEntry() {
     answers.get("a");
     answers.get("b");
     pending.forEach(query -> query.complete(1));

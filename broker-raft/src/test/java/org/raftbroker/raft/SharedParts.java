@@ -3,7 +3,8 @@ package org.raftbroker.raft;
 import java.util.concurrent.ScheduledExecutorService;
 import org.raftbroker.time.SystemScheduler;
 
-/** Makes what the shards of one node share, without an archive. */
+/**  Creates the dependencies shared by a node's shards, without an archive.
+ */
 final class SharedParts {
   private static final CommitObserver UNOBSERVED =
       new CommitObserver() {

@@ -73,28 +73,20 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
 
-/**
- * Decides what one committed entry changes. Pure: the same view and entry give the same result, on
- * every node and in every replay. Only this class assigns ids.
- *
- * <p>Each instance decides one entry, and reads the view through the changes that the entry has
- * already made.
- *
- * <p>A released rule never changes, because replicas run different versions during an upgrade. A
- * new rule must depend on {@link ShardView#level}.
+/**  Computes the changes of one committed entry. It is a pure function: the same view and entry give the same result, on every node and in every replay. Only this class assigns IDs. 
+ * <p>Each instance processes one entry, and overlays the entry's changes so far on the view. 
+ * <p>A released rule never changes, because replicas run different versions during an upgrade. A new rule must depend on {@link ShardView#level}.
  */
 public final class Applier {
   /** How long an origin is remembered after its last submission; no retry takes nearly as long. */
   static final long ORIGIN_MEMORY_MILLIS = Duration.ofHours(1).toMillis();
 
-  /**
-   * Most bytes of unreadable messages that one entry removes; reading the messages is the only way
-   * to learn their sizes. Every replica must stop at the same message, so this limit must not
-   * differ.
-   */
+  /**  Maximum size of unreadable messages that one entry removes; reading the messages is the only way to learn their sizes. Every replica must stop at the same message, so this limit must be identical on all replicas.
+ */
   private static final long MAX_REMOVED_BYTES = 8 * 1024 * 1024;
 
-  /** Most IDs in the remembered outcomes: the full windows of 16 nodes, or 4 MiB. */
+  /**  Maximum number of IDs in the remembered outcomes: the full windows of 16 nodes, or 4 MiB.
+ */
   private static final long MAX_ORIGIN_IDS = 512 * 1024;
 
   /** A subject without a tenant raises the floor of other subjects by at most this much. */
@@ -105,7 +97,8 @@ public final class Applier {
   /** Scatters log indexes, whatever their stride (Fibonacci hashing). */
   private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
-  /** The outcome of a command that changed nothing. */
+  /**  The outcome of a command that had no effect.
+ */
   private static final Outcome NOT_DONE = answer(0);
 
   private final ShardView view;
@@ -150,7 +143,7 @@ public final class Applier {
     this.view = view;
     this.entry = entry;
     this.range = view.split().range();
-    // A new leader's clock may be behind the old one's, but a subject's time must not go back.
+    // A new leader's clock may be behind the old one's, but a subject's time must not go backwards.
     this.nowMillis = Math.max(entry.leaderTimeMillis(), view.lastTimeMillis());
     this.lastSubjectNumber = view.lastSubjectNumber();
     this.nextLevel = view.level();
@@ -171,11 +164,9 @@ public final class Applier {
     return new Applier(view, entry).apply(false);
   }
 
-  /**
-   * Returns what an entry that splits a shard changes in the copy that becomes the new shard.
-   *
-   * @param view the parent before the entry
-   */
+  /**  Returns the changes that a split entry makes to the store copy that becomes the child shard.
+ * @param view the parent's state before the entry
+ */
   public static Changes applyInChild(ShardView view, Entry entry) {
     return new Applier(view, entry).apply(true).changes();
   }
@@ -188,7 +179,7 @@ public final class Applier {
     if (hasNewOrigin && view.level() >= FeatureLevel.ISOLATION) {
       retireOldOrigins();
     }
-    // Last, so that no command meets a subject that is half forgotten.
+    // Done last, so that no command sees a partially forgotten subject.
     retained.stream().filter(range::contains).forEach(this::retain);
     SplitState pruned = prunes ? new Pruning(view, groupEdits, this::prune).next() : null;
     SplitShard split = entry.split(range);
@@ -236,7 +227,7 @@ public final class Applier {
 
   private SplitState split(HashRange before, boolean isChild) {
     if (isChild) {
-      // The parent keeps the totals, so that their sums stay the same.
+      // The parent keeps the totals, so that the sums across shards stay the same.
       for (Group stored : view.groups("", Integer.MAX_VALUE)) {
         Optional.ofNullable(groupEdits.group(stored.name())).ifPresent(groupEdits::resetTotals);
       }
@@ -269,7 +260,8 @@ public final class Applier {
     return state;
   }
 
-  /** Returns the changes of an index of subjects that have something to remove. */
+  /**  Returns the updates to an index of subjects with pending removals.
+ */
   private Map<Subject, Boolean> removals(Predicate<SubjectState> hasRemoval) {
     // The rows of a removal from before feature level 3 do not match its converted state.
     Set<Subject> rewritten =
@@ -308,12 +300,13 @@ public final class Applier {
     if (submission.sequence() > origin.lastSequence() + 1) {
       return Outcome.OUT_OF_ORDER;
     }
-    // Only now, because a submission that was applied before the split must keep its outcome.
+    // Checked after deduplication, because a submission that was applied before the split must keep
+    // its outcome.
     if (!submission.command().isWithin(range)) {
       return Outcome.MOVED;
     }
     Outcome outcome = apply(submission.command());
-    forgottenOrigins.remove(submission.origin()); // no longer silent
+    forgottenOrigins.remove(submission.origin()); // active again
     origins.put(submission.origin(), origin.applied(submission.sequence(), nowMillis, outcome));
     return outcome;
   }
@@ -425,7 +418,8 @@ public final class Applier {
       nextLevel = Math.max(nextLevel, raise.level());
       return answer(nextLevel);
     }
-    // Java 17 cannot check this chain; ApplierTest walks Command's permitted subclasses instead.
+    // Java 17 cannot check this chain for exhaustiveness; ApplierTest walks Command's permitted
+    // subclasses instead.
     throw new IllegalStateException("no rule for " + command.getClass().getName());
   }
 
@@ -464,7 +458,7 @@ public final class Applier {
       if (known == null) {
         ids[i] = append(message);
         if (ids[i] < 0) {
-          continue; // refused: the key stays free
+          continue; // rejected: the idempotency key remains unused
         }
         long forgottenAt = nowMillis + Duration.ofSeconds(idempotency.windowSeconds()).toMillis();
         keys.put(
@@ -480,7 +474,8 @@ public final class Applier {
     return new Outcome(ids, reused.stream().mapToInt(Integer::intValue).toArray());
   }
 
-  /** Returns the message's id, or {@link Outcome#unexpected}. */
+  /**  Returns the message's ID, or {@link Outcome#unexpected}.
+ */
   private long append(NewMessage message) {
     Subject subject = message.subject();
     if (message.expectedLastId() != NewMessage.ANY_HEAD) {
@@ -540,13 +535,15 @@ public final class Applier {
   }
 
   private Outcome reserve(ReserveIds reserve) {
-    // Nodes check this, too. But a hundred reservations in progress exceed what a recovery skips.
+    // Nodes also check this limit, but a hundred in-flight reservations would exceed the number of
+    // IDs that a recovery skips.
     return backlog.state().hasTooManyIds()
         ? NOT_DONE
         : answer(reserve(reserve.subject(), reserve.count()));
   }
 
-  /** Returns the last reserved id. */
+  /**  Returns the last reserved ID.
+ */
   private long reserve(Subject subject, int count) {
     SubjectState state = beforeNextId(subject);
     long lastId = reserveUpTo(subject, state, Math.addExact(state.lastId(), count)).lastId();
@@ -554,7 +551,8 @@ public final class Applier {
     return lastId;
   }
 
-  /** Returns the state whose head the next id follows: after a restore, above the skipped ids. */
+  /**  Returns the state from which the next ID is assigned. After a restore, its head is advanced past the skipped IDs.
+ */
   private SubjectState beforeNextId(Subject subject) {
     SubjectState state = subject(subject).createdAt(nowMillis);
     long usedId = state.highestUsedId(subject, retention);
@@ -562,19 +560,18 @@ public final class Applier {
       backlog.addGap(subject, state, usedId);
       return reserveUpTo(subject, state.withGap(new Gap(state.lastId() + 1, usedId)), usedId);
     }
-    long floor = retention.restoreFloor(); // of a restore by release 1.1
+    long floor = retention.restoreFloor(); // set by a release 1.1 restore
     if (state.lastId() >= floor) {
       return state;
     }
-    if (!isTiered) { // so many IDs fill the backlog
+    if (!isTiered) { // this many IDs would fill the backlog
       backlog.addReserved(subject, state, floor);
     }
     return reserveUpTo(subject, state, floor);
   }
 
   private SubjectState reserveUpTo(Subject subject, SubjectState state, long to) {
-    // A run that touches the previous one is merged with it, so that a subject that only reserves
-    // ids stays one row.
+    // Adjacent runs are merged, so that a subject that only reserves IDs needs a single row.
     long reservedFrom = state.head().reservedFrom();
     long from = reservedFrom == 0 ? state.lastId() + 1 : reservedFrom;
     SubjectState after = state.withReserved(from, to, nowMillis);
@@ -605,7 +602,8 @@ public final class Applier {
     }
     List<Group> searches = new ArrayList<>(view.searchingGroups());
     if (view.level() >= FeatureLevel.ISOLATION) {
-      // They share one budget, which the first group must not get every time.
+      // The searches share one budget, so rotate them to keep the first group from always consuming
+      // it.
       Collections.rotate(searches, Long.hashCode(entry.logIndex() * GOLDEN_RATIO));
     }
     for (Group searching : searches) {
@@ -707,7 +705,7 @@ public final class Applier {
     if (state == null || policy == null || retention.isPaused()) {
       return;
     }
-    // The store must have all rows that this entry deletes at once.
+    // A bulk delete requires all affected rows to be in the store already.
     boolean isStored = !subjects.containsKey(subject);
     SubjectSettings own = settings(subject);
     RetentionPlan plan =
@@ -763,7 +761,8 @@ public final class Applier {
         getsOwnFloor ? SubjectPattern.only(subject) : policy.subjects(), prefix, id);
   }
 
-  /** Removes all messages of a subject from the store. Its state has their sums. */
+  /**  Removes all messages of a subject from the store. The subject state provides their totals.
+ */
   private void removeAll(Subject subject, SubjectState state) {
     SubjectState.Stored stored = state.stored();
     removed.add(
@@ -821,7 +820,8 @@ public final class Applier {
     return new Outcome(new long[] {id}, new int[0]);
   }
 
-  /** Adds a run, or replaces its shorter form. */
+  /**  Adds a reserved run, replacing the shorter run that it extends, if any.
+ */
   private void add(ReservedRange run) {
     reserved.put(new RangeStart(run.subject(), run.fromId()), run);
   }
@@ -881,7 +881,7 @@ public final class Applier {
 
   private Outcome open(OpenArchive open) {
     if (isEmbedded()) {
-      // At the end of the entry, so that all of its commands follow the same rules.
+      // Takes effect at the end of the entry, so that all of its commands follow the same rules.
       enablesArchive = backlog.hasIncarnation();
     } else if (isUntouched()) {
       backlog.open(open.incarnation());
@@ -889,12 +889,14 @@ public final class Applier {
     return Outcome.NO_IDS;
   }
 
-  /** Returns whether the shard has run without an archive: with one, it opens at level 1. */
+  /**  Returns whether the shard has run without an archive. A shard with an archive opens at level 1.
+ */
   private boolean isEmbedded() {
     return !backlog.isOpen() && view.level() >= FeatureLevel.ISOLATION;
   }
 
-  /** Returns whether this log has given out no id yet: all existing subjects were adopted. */
+  /**  Returns whether this log has not assigned any ID yet, meaning that all existing subjects were adopted.
+ */
   private boolean isUntouched() {
     return !backlog.isOpen() && (lastSubjectNumber == 0 || backlog.hasIncarnation());
   }

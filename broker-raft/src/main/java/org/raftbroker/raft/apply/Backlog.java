@@ -9,12 +9,13 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/** What one entry changes in the archive's backlog: nothing until the archive is open. */
+/**  One entry's changes to the archive backlog. Records nothing until the archive is open.
+ */
 final class Backlog {
   private final ShardView view;
   private final long logIndex;
   private final List<BacklogRange> added = new ArrayList<>();
-  final List<BacklogRange> archived = new ArrayList<>(); // these leave the backlog
+  final List<BacklogRange> archived = new ArrayList<>(); // removed from the backlog
   private ArchiveState state;
 
   Backlog(ShardView view, long logIndex) {
@@ -31,7 +32,8 @@ final class Backlog {
     return state.open();
   }
 
-  /** Returns what the entry adds, in as few runs as possible. */
+  /**  Returns the entry's additions, merged into as few runs as possible.
+ */
   List<BacklogRange> added() {
     return BacklogRange.joined(added);
   }
@@ -49,10 +51,8 @@ final class Backlog {
     }
   }
 
-  /**
-   * Adds a subject without messages, so that the catalog stores its changed state. Returns the
-   * state, which now records that.
-   */
+  /**  Adds a subject without messages, so that the catalog stores its changed state. Returns the state, updated to record the pending catalog write.
+ */
   SubjectState addSubject(Subject subject, SubjectState after) {
     if (!isOpen()) {
       return after;
@@ -103,11 +103,12 @@ final class Backlog {
     return state.incarnation().number() != 0;
   }
 
-  /** Removes the runs up to an index and returns them; returns none if they were removed before. */
+  /**  Removes the runs up to an index and returns them. Returns an empty list if they were already removed.
+ */
   List<BacklogRange> archivedUpTo(long upToIndex) {
     boolean isNew = upToIndex > state.archivedIndex() && upToIndex < logIndex;
     if (!isOpen() || !isNew) {
-      return List.of(); // a leader that was replaced may repeat a step
+      return List.of(); // a deposed leader may repeat a step
     }
     List<BacklogRange> runs =
         view.backlog(upToIndex).stream()

@@ -15,7 +15,8 @@ import org.raftbroker.message.NewMessage;
  * enough, because a client that constructs a collision harms only itself.
  */
 final class ContentHash {
-  /** The W3C's trace context belongs to an attempt: a repeated publish has another one. */
+  /**  W3C trace context is per attempt, so it differs when a publish is retried.
+ */
   private static final Set<String> TRACE_HEADERS = Set.of("traceparent", "tracestate", "baggage");
 
   private final CRC32 high = new CRC32();
@@ -39,7 +40,8 @@ final class ContentHash {
     return hash.high.getValue() << 32 | hash.low.getValue();
   }
 
-  /** Adds a part and its length, so that no bytes can move unnoticed from one part to the next. */
+  /**  Hashes a part and its length, so that shifting bytes between adjacent parts changes the hash.
+ */
   private void add(ByteString part) {
     add(part.size());
     ChecksumOutput.update(high, part);

@@ -26,16 +26,19 @@ import org.raftbroker.storage.GroupChanges.Resent;
 import org.raftbroker.storage.GroupChanges.WorkerKey;
 import org.raftbroker.storage.SubjectState;
 
-/** Decides what the commands of groups change, for one entry. */
+/**  Computes the effects of group commands for one entry.
+ */
 record GroupRules(
     GroupEdits edits, PendingWork work, Subjects subjects, HashRange range, long nowMillis) {
 
   /** The subjects, with the changes that the entry has made. */
   interface Subjects {
-    /** Returns a subject's state, or that of a new one with the number 0. Changes nothing. */
+    /**  Returns a subject's state, or an initial state with number 0 for a new subject. Has no side effects.
+ */
     SubjectState state(Subject subject);
 
-    /** Reserves a subject's next id, and returns it. */
+    /**  Reserves a subject's next ID, and returns it.
+ */
     long reserveId(Subject subject);
 
     Map<Subject, SubjectState> changed();
@@ -45,7 +48,7 @@ record GroupRules(
     Group before = edits.group(replace.name());
     Group after = replace.group();
     if (Group.revisionOf(before) != replace.basedOnRevision()) {
-      return Group.revisionOf(before) == Group.revisionOf(after); // a repeat succeeds
+      return Group.revisionOf(before) == Group.revisionOf(after); // a retry succeeds
     }
     if (before != null && after != null && after.epoch() == before.epoch()) {
       edits.replace(
@@ -65,7 +68,7 @@ record GroupRules(
       edits.replace(replace.name(), null);
       return true;
     }
-    // A clock that is ahead of this log's must not make the group miss new messages.
+    // A clock that is ahead of the log time must not make the group miss new messages.
     Group begun =
         after.inShard(
             Math.min(after.startMillis(), nowMillis),
@@ -100,7 +103,7 @@ record GroupRules(
   private StepResult apply(Group group, Step step) {
     Subject subject = step.subject();
     if (!range.contains(subject)) {
-      return StepResult.REJECTED; // its leader ends its term, and the worker asks the new shard
+      return StepResult.REJECTED; // the leader ends its term; the worker goes to the new shard
     }
     Cursor cursor = edits.cursor(group, subject);
     SubjectState state = subjects.state(subject);
@@ -128,13 +131,14 @@ record GroupRules(
     } else if (cursor.isStopped()) {
       edits.schedule(group, subject, Pending.NEVER);
     } else if (backlog == 0 || step.attempt() == 0 || (open != null && open.dueMillis() > 0)) {
-      // Only the usual settlement is certain to find its subject due.
+      // Only a regular settlement guarantees that the subject is already due.
       work.makeDue(group, subject);
     }
     return result;
   }
 
-  /** Refuses a time that a purge or a publish has made wrong since the leader chose it. */
+  /**  Sets the due time, unless a purge or publish has invalidated it since the leader computed it.
+ */
   private StepResult schedule(Group group, Step step, Cursor cursor, SubjectState state) {
     boolean isCurrent =
         !cursor.isRemoved(cursor.firstId(), state.firstId())
@@ -156,12 +160,13 @@ record GroupRules(
       if (step.kind() == Step.Kind.RESEND) {
         return resend(group, subject, letter, cursor);
       }
-      cursor.apply(group, step); // continues the subject if this letter has stopped it
+      cursor.apply(group, step); // resumes the subject if this dead letter stopped it
       return StepResult.APPLIED;
     }
     long firstId = cursor.firstId();
     boolean mayBeResent = cursor.mayBeResent(step.kind() == Step.Kind.SEEK ? firstId : step.id());
-    // The first skip of a group that starts late passes messages that were never meant for it.
+    // For a group with a later start time, the first skip covers messages that were never meant for
+    // the group.
     boolean countsSkip =
         step.kind() == Step.Kind.SKIP && (cursor.isStarted() || group.startMillis() == 0);
     long skipped =
@@ -191,10 +196,8 @@ record GroupRules(
     return StepResult.APPLIED;
   }
 
-  /**
-   * Gives the letter a reserved id: that is above all ids that the group's workers have seen, as
-   * exactly-once effects need it, and has no message for other groups and subscribers.
-   */
+  /**  Resends a dead letter under a newly reserved ID. That ID is above all IDs that the group's workers have seen, as exactly-once effects require, and carries no message for other groups or subscribers.
+ */
   private StepResult resend(Group group, Subject subject, LogDeadLetter letter, Cursor cursor) {
     boolean staysInPlace = cursor.isStoppedBy(letter.getId());
     long id = staysInPlace ? letter.getId() : subjects.reserveId(subject);

@@ -20,14 +20,11 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Keeps the index of pending work and the backlog of groups in step with the subjects, for one
- * entry. A subject is in a group's index while its cursor has a backlog, and the group's backlog is
- * the sum of these. Subjects that are older than a group enter with their next publish, or when its
- * search reaches them.
+/**  Keeps the pending-work index and group backlogs consistent with the subjects while one entry is applied. A subject is in a group's index while its cursor has a backlog, and the group's backlog is the sum of its cursors' backlogs. Subjects that predate a group are indexed on their next publish, or when the group's scan reaches them.
  */
 final class PendingWork {
-  /** Subjects that one entry searches: some milliseconds. Must not differ between replicas. */
+  /**  The number of subjects scanned per entry, which takes a few milliseconds. Must be identical on all replicas.
+ */
   static final int SEARCHED_SUBJECTS = 2_000;
 
   private final ShardView view;
@@ -63,11 +60,9 @@ final class PendingWork {
     }
   }
 
-  /**
-   * Adds a subject to the index if it has work.
-   *
-   * @param lastDueMillis when its last message is due, or earlier
-   */
+  /**  Adds a subject to the index if it has work.
+ * @param lastDueMillis a lower bound on the due time of the subject's last message
+ */
   private void enter(
       Group group, Subject subject, SubjectState before, SubjectState after, long lastDueMillis) {
     Cursor cursor = edits.cursor(group, subject);
@@ -87,10 +82,8 @@ final class PendingWork {
     wake(group, subject);
   }
 
-  /**
-   * Moves a new cursor past the ids from before the group's start, and returns whether it has
-   * changed. If only the archive knows their end, it leaves that to the leader.
-   */
+  /**  Advances a new cursor past the IDs that precede the group's start, and returns whether the cursor changed. If finding the boundary requires the archive, this is left to the leader.
+ */
   boolean start(Group group, Subject subject, Cursor cursor, SubjectState state) {
     long startMillis = group.startMillis();
     if (!cursor.isEmpty() || (startMillis == 0 && state.lastId() == 0)) {
@@ -106,10 +99,8 @@ final class PendingWork {
     return cursor.isStarted();
   }
 
-  /**
-   * Records that a subject's first id has risen. Cursors stay as they are, because a worker may
-   * still settle a removed message; the leader skips the others.
-   */
+  /**  Records that a subject's first ID has advanced. Cursors are unchanged, because a worker may still settle a removed message; the leader skips the remaining IDs.
+ */
   void removed(Subject subject, SubjectState before, SubjectState after) {
     long lastId = Math.min(after.firstId() - 1, before.head().messageId());
     Map<Long, Long> reserved = reservedIdsByCursor(subject, before, lastId);
@@ -179,7 +170,8 @@ final class PendingWork {
     return state.lastId() - state.firstId() + 1 > state.kept().messages();
   }
 
-  /** Returns how many of the subject's own messages in a range of ids a cursor has not settled. */
+  /**  Returns how many of the subject's own messages in a range of IDs a cursor has not settled.
+ */
   long unsettledMessages(
       Subject subject, SubjectState state, Cursor cursor, long fromId, long toId) {
     long firstId = Math.max(fromId, Math.max(state.firstId(), cursor.firstId()));
@@ -189,7 +181,8 @@ final class PendingWork {
     return Math.max(0, cursor.unsettled(firstId, lastId) - reserved);
   }
 
-  /** Makes sure that the leader looks at a subject now. */
+  /**  Marks a subject as due, so that the leader examines it immediately.
+ */
   void makeDue(Group group, Subject subject) {
     Pending pending = edits.pending(group, subject);
     if (pending == null || pending.dueMillis() > nowMillis) {
@@ -205,11 +198,9 @@ final class PendingWork {
     }
   }
 
-  /**
-   * Continues a group's search, as far as this entry may.
-   *
-   * @param changed the states that the entry has changed, which the view lacks
-   */
+  /**  Continues a group's scan for pending work, within this entry's budget.
+ * @param changed the subject states changed by this entry, which are not in the view yet
+ */
   void search(Group group, Map<Subject, SubjectState> changed) {
     GroupEdits.Counts counts = edits.counts(group);
     if (counts.searchedName == null) {
@@ -243,7 +234,8 @@ final class PendingWork {
     woken.putIfAbsent(new CursorKey(group.epoch(), subject), group);
   }
 
-  /** Returns what the leader must learn, given the states after the entry. */
+  /**  Returns the wakeups for the leader, given the subject states after the entry.
+ */
   List<Wakeup> wakeups(
       Function<Subject, @Nullable SubjectState> states, Collection<Subject> forgotten) {
     List<Wakeup> wakeups = new ArrayList<>(woken.size());

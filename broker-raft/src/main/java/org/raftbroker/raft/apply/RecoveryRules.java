@@ -28,9 +28,7 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.SubjectState.Gap;
 import org.raftbroker.storage.VersionedMap;
 
-/**
- * Decides what a disaster recovery changes in a store before it becomes a replica. These changes
- * never pass through a log. Pure; each instance decides one write.
+/**  Computes the changes that a disaster recovery makes to a store before it becomes a replica. These changes never pass through a log. Free of side effects; each instance computes one write.
  */
 public final class RecoveryRules {
   /** The catalog does not distinguish gaps from reservations, so shorter runs count as reserved. */
@@ -118,7 +116,7 @@ public final class RecoveryRules {
       clusterMap = new VersionedMap(1, header.getClusterMap().asReadOnlyByteBuffer());
     }
     for (LogGroup saved : header.getGroupsList()) {
-      // The group's search for work counts its backlog again.
+      // The group's scan for pending work recomputes its backlog.
       Progress progress = new Progress(0, saved.getSettled(), saved.getRemoved(), 0, 0, "");
       groups.replace(saved.getName(), Group.of(saved).inShard(saved.getStartMillis(), progress));
     }
@@ -141,7 +139,8 @@ public final class RecoveryRules {
     return changes();
   }
 
-  /** Returns an adopted subject whose longest reserved runs are gaps. */
+  /**  Returns an adopted subject whose longest reserved runs are converted to gaps.
+ */
   static SubjectState withGaps(
       SubjectState adopted, SubjectState before, List<ReservedRange> reserved) {
     List<Gap> gaps =

@@ -13,15 +13,13 @@ import org.raftbroker.storage.Changes.SizeMark;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Moves the first ids of subjects, as limits and purges require, for one entry. Reads no messages:
- * those to remove may be in the archive, and there may be millions.
+/**  Advances the first IDs of subjects to enforce limits and purges, for one entry. Reads no messages, because the messages to remove may be archived and may number in the millions.
  */
 final class SubjectLimits {
   private final ShardView view;
   private final Function<Subject, List<ReservedRange>> newRuns;
 
-  // What the entry sets, and the subjects whose first id it moves.
+  // The size marks that the entry adds, and the subjects whose first ID it advances.
   final List<SizeMark> marks = new ArrayList<>();
   final Set<Subject> moved = new LinkedHashSet<>();
 
@@ -37,7 +35,8 @@ final class SubjectLimits {
     marks.add(new SizeMark(subject, id, publishedBytes));
   }
 
-  /** Enforces the limits after a message; {@code bytesBefore} are those of all frames before it. */
+  /**  Enforces the limits after an append. {@code bytesBefore} is the total size of all earlier frames.
+ */
   SubjectState obeyed(
       Subject subject, SubjectSettings limits, SubjectState state, long bytesBefore) {
     long bytes = state.kept().publishedBytes();
@@ -46,7 +45,7 @@ final class SubjectLimits {
       mark(subject, state.lastId(), bytes);
     }
     SubjectState kept = withoutExcess(subject, limits, state);
-    // The limit in bytes can only cut at a mark.
+    // The byte limit can only truncate at a size mark.
     return isMarked ? withinBytes(subject, limits, kept) : kept;
   }
 
@@ -55,7 +54,8 @@ final class SubjectLimits {
     return withinBytes(subject, limits, withoutExcess(subject, limits, state));
   }
 
-  /** Returns the state without the messages up to an id. */
+  /**  Returns the state without the messages up to an ID.
+ */
   SubjectState purged(Subject subject, SubjectState state, long upToId) {
     long toId = Math.min(upToId, state.lastId());
     if (toId < state.firstId()) {
@@ -84,7 +84,8 @@ final class SubjectLimits {
         limits.maxMessages());
   }
 
-  /** Returns the id after the first {@code messages} messages at or after {@code fromId}. */
+  /**  Returns the ID after the first {@code messages} messages at or after {@code fromId}.
+ */
   private long afterMessages(Subject subject, long fromId, long messages) {
     long id = fromId;
     long left = messages;
@@ -99,7 +100,8 @@ final class SubjectLimits {
     }
   }
 
-  /** Removes messages up to the last mark that leaves at least as many bytes as are allowed. */
+  /**  Removes messages up to the last size mark that still retains at least the byte limit.
+ */
   private SubjectState withinBytes(Subject subject, SubjectSettings limits, SubjectState state) {
     if (limits.maxBytes() == 0) {
       return state;
@@ -110,7 +112,8 @@ final class SubjectLimits {
     return mark == null ? state : purged(subject, state, mark.id());
   }
 
-  /** Does what {@link ShardView#nextReservedRun} does, with what this entry has reserved. */
+  /**  Like {@link ShardView#nextReservedRun}, but includes this entry's reservations.
+ */
   private @Nullable ReservedRange nextReservedRun(Subject subject, long fromId) {
     ReservedRange first = view.nextReservedRun(subject, fromId);
     for (ReservedRange run : newRuns.apply(subject)) {
@@ -122,7 +125,8 @@ final class SubjectLimits {
     return first;
   }
 
-  /** Does what {@link ShardView#reservedIds} does, with what this entry has reserved. */
+  /**  Like {@link ShardView#reservedIds}, but includes this entry's reservations.
+ */
   private long reservedIds(Subject subject, long fromId, long toId) {
     SubjectState before = view.subject(subject);
     long headBefore = before == null ? 0 : before.lastId();

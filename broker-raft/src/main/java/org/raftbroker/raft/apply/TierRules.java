@@ -13,18 +13,18 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Decides what one entry changes in the log's record of the archive: which messages only the
- * archive has, and which ones it has removed. All subjects must have a {@link SubjectState.Tier}.
+/**  Computes one entry's changes to the replicated archive metadata: which messages exist only in the archive, and which have been removed from it. All subjects must have a {@link SubjectState.Tier}.
  */
 final class TierRules {
-  /** Most ranges that one command skips. Must not differ between replicas. */
+  /**  Maximum number of ranges that one command skips. Must be identical on all replicas.
+ */
   private static final int MAX_SKIPPED_RANGES = 1_024;
 
   private final ShardView view;
   private final Map<Subject, SubjectState> subjects;
   private final long nowMillis;
-  // The view lacks this entry's ranges, so only one command may change those of a subject.
+  // The view does not include this entry's ranges, so only one command per entry may change a
+  // subject's ranges.
   private final Map<Subject, List<EvictedRange>> evicted = new LinkedHashMap<>();
   private final List<RemovedRange> removed = new ArrayList<>();
 
@@ -42,7 +42,7 @@ final class TierRules {
     boolean isUnchecked = evict.fromId() <= state.uncheckedToId();
     long lastId = isUnchecked ? state.uncheckedToId() : state.archivedId();
     long nextId = isUnchecked ? state.uncheckedFromId() : state.removableId() + 1;
-    // A purge may have overtaken the command; any other mismatch is a repetition.
+    // A purge may have overtaken the command; any other mismatch is a duplicate.
     boolean continues =
         evict.fromId() == nextId || (evict.fromId() < nextId && nextId == state.firstId());
     if (!continues

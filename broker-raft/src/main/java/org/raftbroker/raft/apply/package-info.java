@@ -1,6 +1,4 @@
-/**
- * The meaning of a committed entry: the pure core that assigns ids. No I/O, no clock, no threads,
- * no logging.
+/**  The deterministic state machine logic that applies committed entries and assigns IDs. No I/O, no clock, no threads, no logging.
  */
 @NullMarked
 package org.raftbroker.raft.apply;

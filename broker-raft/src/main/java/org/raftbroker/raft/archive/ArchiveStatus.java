@@ -5,12 +5,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.LostRange;
 
-/**
- * What this node knows about a shard's messages in the archive.
- *
- * @param resync the progress of a resynchronization; null unless this node runs one
- * @param lost messages that the archive lacks and no node has; only the first if there are many
- * @param lostMessages how many there are in all, as far as they have been found
+/**  This node's view of a shard's archive.
+ * @param resync the resynchronization progress, or null if this node is not resynchronizing
+ * @param lost messages that are missing from both the archive and all nodes; truncated if there are many
+ * @param lostMessages the total number of lost messages found so far
  */
 public record ArchiveStatus(
     int shard, @Nullable Progress resync, List<LostRange> lost, long lostMessages) {
@@ -18,15 +16,14 @@ public record ArchiveStatus(
     lost = List.copyOf(lost);
   }
 
-  /**
-   * How far a resynchronization has come.
-   *
-   * @param verifiedBytes the size of the messages that were compared so far
-   * @param copiedBytes the size of those that the archive lacked, and that were copied
-   */
+  /**  The progress of a resynchronization.
+ * @param verifiedBytes the size of the messages that were compared so far
+ * @param copiedBytes the size of the missing messages that were copied to the archive
+ */
   public record Progress(long verifiedBytes, long copiedBytes) {}
 
-  /** Returns this status with another loss, unless that is listed already. */
+  /**  Returns this status with the given loss added, unless it is already listed.
+ */
   ArchiveStatus with(LostRange found) {
     return lost.stream().anyMatch(found::overlaps)
         ? this

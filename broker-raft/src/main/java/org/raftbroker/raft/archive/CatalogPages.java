@@ -20,7 +20,7 @@ final class CatalogPages implements Iterator<Catalog.Page> {
 
   private final ShardReader reader;
   private final SubjectCursor subjects;
-  // Where the reserved runs of the current subject continue.
+  // The ID from which to continue reading the current subject's reserved runs.
   private long nextId = 1;
 
   CatalogPages(ShardReader reader) {

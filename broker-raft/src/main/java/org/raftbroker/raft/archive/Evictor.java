@@ -12,22 +12,14 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Frees the nodes' disks of archived messages, but only after it has read each of them back from
- * the archive. It cycles over a shard's subjects and evicts the oldest messages of each:
- *
- * <ol>
- *   <li>those older than the local retention that no group needs;
- *   <li>while the shard exceeds its disk budget, also newer ones;
- *   <li>if a whole pass of that was not enough, also those that a group needs.
- * </ol>
- *
- * <p>An instance serves one period of leadership on one thread, which it blocks.
+/**  Evicts archived messages from the nodes' disks, but only after reading each message back from the archive. It cycles through a shard's subjects and evicts their oldest messages: <ol> <li>messages that are older than the local retention and that no group needs; <li>newer messages too, while the shard exceeds its disk budget; <li>messages that a group still needs, if a full pass did not free enough space. </ol> 
+ * <p>An instance is used for one leadership term, on one thread. Its methods block.
  */
 final class Evictor {
   private static final int SUBJECTS_PER_STEP = 1_000;
 
-  /** The pause after a pass is this many times the time that it spent looking for work. */
+  /**  The pause after a pass, as a multiple of the time that the pass spent looking for work.
+ */
   private static final int PAUSE_FACTOR = 30;
 
   private final ReplicatedShard shard;
@@ -39,7 +31,8 @@ final class Evictor {
   private long searchNanos;
   private long nextPassNanos;
 
-  // The size of the shard's local messages: as the last pass found it, and as this one has so far.
+  // The size of the shard's local messages, as measured by the previous pass and by the current
+  // pass so far.
   private long localBytes;
   private long countedBytes;
   private int passesOverBudget;
@@ -73,7 +66,8 @@ final class Evictor {
     return StepResult.CAUGHT_UP;
   }
 
-  /** Leaves out expired messages, which the verification has not looked for. */
+  /**  Builds the eviction command. Excludes expired messages, which were not verified.
+ */
   private Evict eviction(LocalBatch.Run run) {
     long nowMillis = context.nowMillis();
     List<StoredMessage> verified =
@@ -103,7 +97,8 @@ final class Evictor {
     return batch;
   }
 
-  /** Estimates the size of the messages from an ID on; the store may still have earlier ones. */
+  /**  Estimates the size of the messages starting at an ID; the store may still have earlier messages.
+ */
   private static long remainingBytes(SubjectState state, long fromId) {
     SubjectState.Stored stored = state.stored();
     long messages = Math.min(stored.messages(), state.lastId() - fromId + 1);

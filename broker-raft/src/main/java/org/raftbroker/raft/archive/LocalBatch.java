@@ -31,7 +31,8 @@ final class LocalBatch {
   private final List<Run> runs = new ArrayList<>();
   private int bytes;
 
-  /** All local messages from one ID to another; the other IDs are reserved or have expired. */
+  /**  All local messages in an ID range. IDs without a message are reserved or have expired.
+ */
   record Run(Subject subject, long fromId, long toId, List<StoredMessage> messages) {}
 
   LocalBatch(ShardReader reader) {
@@ -50,15 +51,13 @@ final class LocalBatch {
     return bytes;
   }
 
-  /**
-   * Adds the beginning of a range that is not empty.
-   *
-   * @return the last ID that was added; less than {@code toId} only if the batch is full
-   */
+  /**  Adds as much of a non-empty range as fits.
+ * @return the last ID that was added; less than {@code toId} only if the batch is full
+ */
   long add(Subject subject, long fromId, long toId) {
     List<StoredMessage> messages = new ArrayList<>();
     long nextId = fromId;
-    // The store cannot stop at an ID, so reads start small, and grow with the run.
+    // Store reads have no upper ID bound, so pages start small and grow with the run.
     for (int pageBytes = FIRST_READ_BYTES;
         nextId <= toId && bytes < MAX_BYTES;
         pageBytes = Math.min(2 * pageBytes, MAX_BYTES)) {
@@ -75,7 +74,8 @@ final class LocalBatch {
     return lastId;
   }
 
-  /** Returns the unexpired messages that the archive lacks, or has with other content. Blocks. */
+  /**  Returns the unexpired messages that are missing from the archive or differ in content. Blocks.
+ */
   List<StoredMessage> missingFrom(Archive archive, long nowMillis) {
     List<CompletableFuture<List<StoredMessage>>> comparisons =
         runs.stream()

@@ -30,16 +30,9 @@ import org.raftbroker.storage.SubjectState;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Detects that the archive is behind a shard's log, and refills it from the local copies. The same
- * walk fills a new archive, and finds evicted messages that are lost.
- *
- * <p>The archive stores a checkpoint, which is written with each step of the {@link ShardArchiver}.
- * If the checkpoint is missing or older than the log's archived index, the walk compares all local
- * copies and all evicted ranges, and repeats removals. The checkpoint returns only after a walk
- * that has left nothing missing, so another leader starts again instead of forgetting a loss.
- *
- * <p>An instance serves one period of leadership on one thread, which it blocks.
+/**  Detects that the archive is behind a shard's log, and backfills it from the local copies. The same scan populates a new archive and detects lost evicted messages. 
+ * <p>The archive stores a checkpoint, which the {@link ShardArchiver} writes with each step. If the checkpoint is missing or older than the log's archived index, the scan verifies all local copies and evicted ranges, and repeats removals. The checkpoint is rewritten only after a scan that leaves nothing missing, so a new leader rescans rather than overlooking a loss. 
+ * <p>An instance is used for one leadership term, on one thread. Its methods block.
  */
 final class Resynchronizer {
   private static final Logger log = LoggerFactory.getLogger(Resynchronizer.class);
@@ -55,7 +48,8 @@ final class Resynchronizer {
     LOCAL_COPIES,
     EVICTED_RANGES,
     REMOVED_MESSAGES,
-    /** The walk is over, but its writes are not durable yet, or messages are lost. */
+    /**  The scan is complete, but its writes are not durable yet, or messages are lost.
+ */
     CONFIRMING
   }
 
@@ -68,7 +62,7 @@ final class Resynchronizer {
   private SubjectCursor subjects;
   private RemovalRepair removals;
   private long nextId;
-  // Read, but not compared yet because the archive failed.
+  // A batch that was read but not yet verified, because the archive failed.
   private @Nullable LocalBatch pending;
   // The subjects whose evicted ranges are being read, each with its next ID.
   private final Map<Subject, Long> reading = new LinkedHashMap<>();
@@ -79,7 +73,8 @@ final class Resynchronizer {
 
   private long nextCheckNanos;
   private long writtenIndex = -1;
-  // One message that the archive has acknowledged, because a checkpoint survives a truncated table.
+  // A sample message that the archive has acknowledged. It detects a truncated table, which the
+  // checkpoint would survive.
   private @Nullable MessageId sample;
   // The oldest and the newest repair that may not be durable yet.
   private @Nullable Receipt firstRepair;
@@ -106,7 +101,8 @@ final class Resynchronizer {
         unlistedLostMessages + lost.stream().mapToLong(LostRange::messages).sum());
   }
 
-  /** Starts a walk if the archive is behind. Call it before a new checkpoint hides that. */
+  /**  Starts a scan if the archive is behind. Must be called before a new checkpoint hides the gap.
+ */
   void check() {
     if (phase != Phase.IN_SYNC) {
       if (lacksSample()) {
@@ -133,7 +129,8 @@ final class Resynchronizer {
         && isLive(reader.message(expected.subject, expected.id));
   }
 
-  /** Gives an idle shard a sample: an archived message of the next subject with a local copy. */
+  /**  Chooses a sample for an idle shard: an archived message of the next subject with a local copy.
+ */
   private void chooseSample() {
     if (subjects.current() == null) {
       subjects = new SubjectCursor(reader);
@@ -193,13 +190,12 @@ final class Resynchronizer {
     }
   }
 
-  /**
-   * Compares local copies with the archive, and rewrites what it lacks.
-   *
-   * @return whether the archive had all of them
-   */
+  /**  Compares local copies with the archive, and rewrites the missing messages.
+ * @return whether the archive had all of them
+ */
   boolean verify(LocalBatch batch) {
-    // Before the first IDs are read, so that the deletion of a later purge overrides the repair.
+    // Take the timestamp before reading the first IDs, so that a later purge's delete overrides the
+    // repair.
     long nowMillis = context.nowMillis();
     List<StoredMessage> missing =
         batch.missingFrom(archive, nowMillis).stream()
@@ -209,7 +205,7 @@ final class Resynchronizer {
       return true;
     }
     if (phase == Phase.IN_SYNC || phase == Phase.CONFIRMING) {
-      start(); // the archive probably lacks more
+      start(); // more messages are probably missing
     }
     lastRepair =
         ArchiveException.join(
@@ -219,9 +215,8 @@ final class Resynchronizer {
     return false;
   }
 
-  /**
-   * Returns whether all that the archive returns now is durable, including a predecessor's repairs.
-   */
+  /**  Returns whether all data currently readable from the archive is durable, including a previous leader's repairs.
+ */
   boolean areRepairsDurable() {
     if (lastRepair == null || archive.durability(lastRepair) == Durability.LOST) {
       lastRepair =
@@ -230,11 +225,9 @@ final class Resynchronizer {
     return archive.durability(lastRepair) == Durability.DURABLE;
   }
 
-  /**
-   * Does one step.
-   *
-   * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
-   */
+  /**  Runs one step.
+ * @param mayRemove false unless it is certain that no restored cluster needs the removed messages
+ */
   StepResult step(boolean mayRemove) throws InterruptedException {
     return switch (phase) {
       case IN_SYNC -> {
@@ -336,10 +329,8 @@ final class Resynchronizer {
         : archive.readIntact(query.subject(), query.fromId(), query.toId(), READ_BYTES);
   }
 
-  /**
-   * Returns the command that records what the archive has of unchecked IDs. A gap may be expired or
-   * lost, so it stays readable in case a repair brings it back.
-   */
+  /**  Returns the command that records which of the unchecked IDs exist in the archive. A gap may be expired or lost, so it stays readable in case a repair brings it back.
+ */
   private static Evict record(ArchiveQuery query, MessageRange response) {
     List<EvictedRange> ranges = new ArrayList<>();
     long id = query.fromId();
@@ -387,7 +378,7 @@ final class Resynchronizer {
       return StepResult.IDLE;
     }
     if (hadLosses) {
-      start(); // more may be unlisted, or may have been lost while there was no checkpoint
+      start(); // other losses may be unlisted, or have occurred without a checkpoint
       return StepResult.MORE;
     }
     setCheckpoint(OptionalLong.of(Math.max(writtenIndex, reader.archive().archivedIndex())));

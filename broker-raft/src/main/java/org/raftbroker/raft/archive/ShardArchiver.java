@@ -38,31 +38,27 @@ import org.raftbroker.storage.TakeoverException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and,
- * once they are durable there, subjects to the catalog. Then it records that in the log; below
- * feature level 3, this entry also deletes the local copies. It also removes messages from the
- * archive that a purge or a limit made unreadable. An instance serves one period of leadership on
- * one thread, which it blocks.
- *
- * <p>Nothing that it remembers is essential. The starting point is part of the shard's state, and
- * what a step writes depends only on the log, so any node can repeat it, any number of times. A
- * step may therefore stop anywhere, and two leaders may work at the same time for a moment.
+/**  Copies one shard's backlog to the archive, oldest first. It writes messages to the archive and, once they are durable there, subjects to the catalog. Then it records that in the log; below feature level 3, this entry also deletes the local copies. It also removes messages from the archive that a purge or a limit made unreadable. An instance is used for one leadership term, on one thread. Its methods block. 
+ * <p>Its in-memory state is disposable. The starting point is part of the shard's state, and what a step writes depends only on the log, so any node can repeat it, any number of times. A step may therefore stop anywhere, and two leaders may briefly run concurrently.
  */
 final class ShardArchiver {
-  /** Heap of a run and its last message in an unsettled step, without the subject's name. */
+  /**  Heap usage of a run and its last message in an unsettled step, excluding the subject name.
+ */
   private static final int RUN_BYTES = 250;
 
-  /** Heap, in all shards together, for steps that wait until the archive has fsynced them. */
+  /**  Heap budget, across all shards, for steps that are waiting for the archive to fsync.
+ */
   private static final long MAX_UNSETTLED_BYTES = Runtime.getRuntime().maxMemory() / 8;
 
-  /** Most subjects from which one step removes messages. A step costs about two log entries. */
+  /**  Maximum number of subjects from which one step removes messages. A step costs about two log entries.
+ */
   private static final int MAX_REMOVALS = 4_096;
 
   /** A step starts no further removals after this time, because copying waits for it. */
   private static final long REMOVAL_STEP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** Each removal scans a partition, so more at a time would delay reads. */
+  /**  Each removal scans a partition, so higher concurrency would delay reads.
+ */
   private static final int CONCURRENT_REMOVALS = 16;
 
   /** How soon an idle shard notices that the catalog has lost transactions. */
@@ -70,7 +66,8 @@ final class ShardArchiver {
 
   private static final Logger log = LoggerFactory.getLogger(ShardArchiver.class);
 
-  /** Most bytes that one read of the store holds in addition to the step's messages. */
+  /**  Maximum number of bytes that one read of the store holds in addition to the step's messages.
+ */
   private static final long MAX_READ_BYTES = 1024 * 1024;
 
   private final ReplicatedShard shard;
@@ -90,7 +87,8 @@ final class ShardArchiver {
   private boolean protectsBackups;
   private boolean isTakenOver;
 
-  // The subject after which removals continue, because busy subjects are always due.
+  // The subject after which removals resume. Needed for fairness, because busy subjects are always
+  // due.
   private @Nullable SubjectState removalCursor;
 
   /** A subject's newest message in a step. */
@@ -100,7 +98,8 @@ final class ShardArchiver {
     }
   }
 
-  /** What one step wrote to the archive: the log entries after one index, up to another. */
+  /**  The data that one step wrote to the archive, covering a range of log entries.
+ */
   private record Written(
       long afterIndex,
       long upToIndex,
@@ -125,14 +124,15 @@ final class ShardArchiver {
     this.range = reader.split().range();
   }
 
-  /** Does one step; throws an {@link ArchiveException} if the archive or the catalog fails. */
+  /**  Runs one step; throws an {@link ArchiveException} if the archive or the catalog fails.
+ */
   StepResult step() throws InterruptedException {
     ArchiveState state = reader.archive();
     if (!state.open()) {
       return open();
     }
     if (state.archivedIndex() < 0 && !isTiered() && shard.isRaisingTo(FeatureLevel.ISOLATION)) {
-      return StepResult.IDLE; // a new cluster is about to get the rules that keep local copies
+      return StepResult.IDLE; // a new cluster is about to reach the level that keeps local copies
     }
     try {
       checkCatalog(state);
@@ -256,12 +256,9 @@ final class ShardArchiver {
     return full ? StepResult.MORE : StepResult.CAUGHT_UP;
   }
 
-  /**
-   * Records the oldest written step in the catalog and in the log. Waits until the archive can no
-   * longer lose the step.
-   *
-   * @return false if no step can be settled now
-   */
+  /**  Records the oldest written step in the catalog and in the log. Waits until the step is durable in the archive.
+ * @return false if no step can be settled now
+ */
   private boolean settle(ArchiveState state) throws InterruptedException {
     Written step = written.peek();
     if (step == null) {
@@ -278,7 +275,7 @@ final class ShardArchiver {
     ArchiveStep recorded = recorded(state, step);
     if (reader.archive().archivedIndex() != state.archivedIndex()) {
       written.clear();
-      return true; // another leader did this step, so our sums are wrong
+      return true; // another leader completed this step, so our totals are stale
     }
     nextCatalogCheckNanos = context.nanoTime(); // stays due if the catalog rejects the step
     catalog.record(recorded);
@@ -292,9 +289,8 @@ final class ShardArchiver {
     return true;
   }
 
-  /**
-   * Returns where reads and removals of the subjects of these messages can start at the earliest.
-   */
+  /**  Returns, for each subject of the given messages, the lowest ID at which reads and removals can start.
+ */
   static ToLongFunction<Subject> startIds(ShardReader reader, List<StoredMessage> messages) {
     Map<Subject, Long> startIds = new HashMap<>();
     for (StoredMessage message : messages) {
@@ -362,7 +358,8 @@ final class ShardArchiver {
         Math.max(reader.lastTimeMillis(), context.nowMillis()));
   }
 
-  /** Leaves out messages that may still be written, and those that a backup expects. */
+  /**  Returns the last removable ID, excluding messages that may still be written or that a backup depends on.
+ */
   private long lastRemovableId(KnownSubject known) {
     SubjectState state = known.state();
     long lastId = Math.min(state.firstId() - 1, state.archivedId());
@@ -433,7 +430,7 @@ final class ShardArchiver {
 
   /** Returns the log time just before the oldest message that follows a log index. */
   private long recoveryPointMillis(long archivedIndex) {
-    long lastTimeMillis = reader.lastTimeMillis(); // first, because the backlog grows meanwhile
+    long lastTimeMillis = reader.lastTimeMillis(); // read first, as the backlog keeps growing
     return reader.backlog(archivedIndex, config.maxStepMessages(), config.maxStepBytes()).stream()
         .filter(run -> run.messages() > 0 && range.contains(run.subject()))
         .flatMap(
@@ -445,7 +442,8 @@ final class ShardArchiver {
         .orElse(lastTimeMillis);
   }
 
-  /** Returns a subject as it is after these runs were archived. */
+  /**  Returns a subject's state after the given runs are archived.
+ */
   private ArchivedSubject archived(
       Subject subject, List<BacklogRange> runs, @Nullable LastMessage last) {
     SubjectState before = reader.subject(subject);
@@ -463,7 +461,8 @@ final class ShardArchiver {
         : CatalogPages.toRow(known, reader.retention(), last.id(), last.checksum());
   }
 
-  /** Returns the whole reserved run whose newest part is this one, so that it stays one row. */
+  /**  Returns the entire reserved run that ends with the given range, so that the run is stored as one row.
+ */
   private ReservedRange reservedUpTo(BacklogRange run) {
     ReservedRange whole = reader.reservedRange(run.subject(), run.fromId());
     return new ReservedRange(

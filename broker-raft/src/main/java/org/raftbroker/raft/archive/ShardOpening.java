@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
 record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
   private static final Logger log = LoggerFactory.getLogger(ShardOpening.class);
 
-  /** Opens the shard completely, or throws an {@link ArchiveException} that says why not. */
+  /**  Opens the shard completely, or throws an {@link ArchiveException} with the reason.
+ */
   void open() throws InterruptedException {
 
     Incarnation incarnation = shard.reader().archive().incarnation();
@@ -61,7 +62,8 @@ record ShardOpening(ReplicatedShard shard, ArchiveContext context) {
     if (!context.ownership().claim(true)) {
       return;
     }
-    // All shards get the same log ID, because the catalog derives a split shard's from its root.
+    // All shards get the same log ID, because the catalog derives a child shard's log ID from its
+    // root shard.
     Incarnation incarnation = new Incarnation(1, context.ownership().archiveId().hashCode());
     context
         .proposals(shard)

@@ -17,13 +17,11 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.BackgroundTasks;
 
-/**
- * Runs the archive tasks of one shard in turn, while this node leads it: copying, resynchronization
- * and eviction. Each has its own backoff, so a failing database holds up only the tasks that need
- * it. One thread calls {@link #step}; any thread may read the status.
+/**  Runs the archive tasks of one shard in turn, while this node leads it: copying, resynchronization and eviction. Each has its own backoff, so a failing database delays only the tasks that need it. One thread calls {@link #step}; any thread may read the status.
  */
 public final class ShardTier {
-  /** How long it takes to notice new work, or new leadership. */
+  /**  The polling interval for new work and leadership changes.
+ */
   private static final long POLL_MILLIS = 200;
 
   private static final long MAX_RETRY_MILLIS = 10_000;
@@ -44,7 +42,8 @@ public final class ShardTier {
   private long nextRequestNanos;
   private volatile ArchiveStatus status;
 
-  /** What a leader remembers; it is dropped after an election or a split. */
+  /**  The leader's in-memory state, which is discarded after an election or a split.
+ */
   private record Term(
       long number,
       HashRange range,
@@ -103,7 +102,8 @@ public final class ShardTier {
         : leading.resynchronizer.step(leading.archiver.isOwner());
   }
 
-  /** Works on any node, because the leader watches the checkpoint. */
+  /**  Requests a resynchronization. Works on any node, because the leader monitors the checkpoint.
+ */
   private void requestResynchronization() {
     if (context.nanoTime() - nextRequestNanos >= 0 && !isDrill()) {
       ArchiveException.join(
@@ -165,7 +165,8 @@ public final class ShardTier {
     return status;
   }
 
-  /** Returns what an operator must know about the shard; empty if all is well. */
+  /**  Returns the shard's operator-facing problems, or an empty list if it is healthy.
+ */
   public List<String> problems() {
     List<String> problems = new ArrayList<>();
     tasks.stream()
@@ -207,7 +208,7 @@ public final class ShardTier {
               case IDLE -> Math.min(POLL_MILLIS, intervalMillis);
             };
         retryMillis = POLL_MILLIS;
-        problem = null; // solved, or now the problem of another leader
+        problem = null; // resolved, or now another leader's responsibility
       } catch (NotProposedException | StoreException | BrokerException e) {
         throw e; // no backoff: leadership is moving, or the replica is out of service
       } catch (RuntimeException e) {

@@ -1,11 +1,14 @@
 package org.raftbroker.raft.archive;
 
-/** What one step of an archive task has achieved; it decides when the next step runs. */
+/**  The result of one step of an archive task, which determines when the next step runs.
+ */
 enum StepResult {
   /** There is nothing to do now. */
   IDLE,
-  /** The step has done all that was waiting. */
+  /**  The step completed all pending work.
+ */
   CAUGHT_UP,
-  /** More is waiting. */
+  /**  More work is pending.
+ */
   MORE
 }

@@ -6,7 +6,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** The time of an archiver's thread, and how it waits for the log. The simulator has its own. */
+/**  The archiver thread's clock and its means of waiting for the log. The simulator provides its own implementation.
+ */
 public interface Waiter {
   Waiter SYSTEM =
       new Waiter() {

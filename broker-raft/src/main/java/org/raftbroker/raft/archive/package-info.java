@@ -1,7 +1,4 @@
-/**
- * Moves stored messages to the archive that all nodes share, and opens shards so that no id that
- * the archive knows is given out again. Uses the interfaces of the archive and the catalog, but no
- * driver.
+/**  Moves stored messages to the shared archive, and opens shards so that no archived ID is reused. Depends on the archive and catalog interfaces, but not on a database driver.
  */
 @NullMarked
 package org.raftbroker.raft.archive;

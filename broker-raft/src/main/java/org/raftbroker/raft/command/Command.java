@@ -20,33 +20,40 @@ import org.raftbroker.storage.Incarnation;
 
 /** A change to one shard; every replica applies the commands of the Raft log in the same order. */
 public sealed interface Command {
-  /** Most encoded bytes of a submission beside the content of its command. */
+  /**  Maximum encoded size of a submission, excluding its command payload.
+ */
   int OVERHEAD_BYTES = 64;
 
-  /** Encoded bytes of a run of ids. */
+  /**  The encoded size of a run of IDs.
+ */
   int ID_RUN_BYTES = 24;
 
-  /** Returns an upper bound of its bytes in the log, close enough to limit memory as well. */
+  /**  Returns an upper bound on the command's size in the log, which is also accurate enough for memory accounting.
+ */
   default int weight() {
     return OVERHEAD_BYTES;
   }
 
-  /** Returns how many messages it publishes. */
+  /**  Returns the number of messages that the command publishes.
+ */
   default int messageCount() {
     return 0;
   }
 
-  /** Returns the lowest feature level whose logs may contain it. */
+  /**  Returns the minimum feature level that the command requires.
+ */
   default int minLevel() {
     return FeatureLevel.FIRST;
   }
 
-  /** Returns whether a shard with these subjects may apply it; otherwise it was sent too late. */
+  /**  Returns whether a shard with the given hash range may apply the command. If not, the command arrived after a split.
+ */
   default boolean isWithin(HashRange range) {
     return true;
   }
 
-  /** Gives each message the next id of its subject. */
+  /**  Assigns each message the next ID of its subject.
+ */
   record AppendBatch(List<NewMessage> messages) implements Command {
     public AppendBatch {
       messages = List.copyOf(messages);
@@ -73,7 +80,8 @@ public sealed interface Command {
     }
   }
 
-  /** Applies commands one after another, and returns the number of each. */
+  /**  Applies commands in order, and returns one result per command.
+ */
   record CommandBatch(List<SingleCommand> commands) implements Command {
     public CommandBatch {
       commands = List.copyOf(commands);
@@ -90,13 +98,12 @@ public sealed interface Command {
     }
   }
 
-  /** A command that any node submits, and that returns one number. */
+  /**  A command that any node can submit, and whose result is a single number.
+ */
   sealed interface SingleCommand extends Command {}
 
-  /**
-   * Replaces the cluster map that has version {@code basedOnVersion}. Returns the new version; 0 if
-   * the map has another version by now.
-   */
+  /**  Replaces the cluster map if its version is {@code basedOnVersion}. Returns the new version, or 0 on a version conflict.
+ */
   record ReplaceClusterMap(long basedOnVersion, ByteString map) implements SingleCommand {
     @Override
     public int weight() {
@@ -104,22 +111,21 @@ public sealed interface Command {
     }
   }
 
-  /** Raises the shard's feature level for all later entries. Returns the level; it never falls. */
+  /**  Raises the shard's feature level for all later entries. Returns the level, which never decreases.
+ */
   record RaiseLevel(int level) implements SingleCommand {}
 
-  /**
-   * Splits the shard after this entry, unless that has happened before. Each of the voters makes
-   * its replica of the new shard from its own store.
-   *
-   * @param range the shard's subjects before the split
-   * @param voters Raft addresses by member id
-   */
+  /**  Splits the shard after this entry, unless it has already been split. Each voter creates its replica of the new shard from its own store.
+ * @param range the shard's hash range before the split
+ * @param voters Raft addresses by member ID
+ */
   record SplitShard(HashRange range, Map<String, String> voters) implements Command {
     public SplitShard {
       voters = Map.copyOf(voters);
     }
 
-    /** Returns whether it splits a store with these subjects. */
+    /**  Returns whether this command splits a store with the given hash range.
+ */
     public boolean splits(HashRange stored) {
       return range.modulus() >= stored.modulus();
     }
@@ -135,7 +141,8 @@ public sealed interface Command {
     }
   }
 
-  /** Confirms that the new shard of the last split runs, and deletes some foreign subjects. */
+  /**  Confirms that the child shard of the last split is running, and deletes a batch of foreign subjects.
+ */
   record PruneSubjects() implements Command {
     @Override
     public int minLevel() {
@@ -143,7 +150,8 @@ public sealed interface Command {
     }
   }
 
-  /** A command that changes one subject and returns one of its ids. */
+  /**  A command that changes one subject and returns one of its IDs.
+ */
   sealed interface SubjectCommand extends SingleCommand {
     Subject subject();
 
@@ -158,10 +166,8 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Takes the next {@code count} ids of a subject without messages. Returns the last one; 0 if too
-   * many ids are not archived.
-   */
+  /**  Reserves the next {@code count} IDs of a subject. Returns the last reserved ID, or 0 if too many IDs are unarchived.
+ */
   record ReserveIds(Subject subject, int count) implements SubjectCommand {
     public ReserveIds {
       if (count < 1) {
@@ -170,26 +176,24 @@ public sealed interface Command {
     }
   }
 
-  /** Creates a subject. Returns the id that its next message gets; 0 if it exists already. */
+  /**  Creates a subject. Returns its next ID, or 0 if it already exists.
+ */
   record CreateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
 
-  /** Changes settings. Returns the id that the next message gets; 0 if the subject is unknown. */
+  /**  Updates a subject's settings. Returns its next ID, or 0 if the subject is unknown.
+ */
   record UpdateSubject(Subject subject, SettingsChange settings) implements SubjectCommand {}
 
-  /**
-   * Makes messages up to an id unreadable, or all existing ones if the id is above the head.
-   * Returns the first id that can still be read; 0 if the subject does not exist.
-   */
+  /**  Makes messages up to an ID unreadable, or all existing ones if the ID is above the head. Returns the first ID that can still be read; 0 if the subject does not exist.
+ */
   record PurgeSubject(Subject subject, long upToId) implements SubjectCommand {}
 
-  /** Deletes a subject, but never reuses its ids. Returns the next one; 0 if it does not exist. */
+  /**  Deletes a subject. Its IDs are never reused. Returns the next ID, or 0 if the subject does not exist.
+ */
   record DeleteSubject(Subject subject) implements SubjectCommand {}
 
-  /**
-   * Creates, changes or, with null, deletes the group that has revision {@code basedOnRevision}. A
-   * start after the log time becomes the log time. Returns 1; 0 if the group has another revision
-   * by now.
-   */
+  /**  Creates, updates or (if null) deletes a group, provided that its revision is {@code basedOnRevision}. The start time is capped at the log time. Returns 1 on success, or 0 on a revision conflict.
+ */
   record ReplaceGroup(String name, long basedOnRevision, @Nullable Group group) implements Command {
     @Override
     public int weight() {
@@ -197,10 +201,8 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Applies steps to a group that still has this epoch. Returns one number for each step: 0 if it
-   * is refused, the id of the message if it resends, otherwise 1.
-   */
+  /**  Applies steps to a group if its epoch still matches. Returns one number per step: 0 if the step is rejected, the message ID for a resend, and 1 otherwise.
+ */
   record AdvanceGroup(String name, long epoch, List<Step> steps) implements Command {
     public AdvanceGroup {
       steps = List.copyOf(steps);
@@ -212,13 +214,9 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Records that a worker may hold leases of a group that still has this epoch, so that the next
-   * leader waits for it.
-   *
-   * @param generation rises with each link of the worker; {@link #LEFT} if it holds nothing any
-   *     more
-   */
+  /**  Records that a worker may hold leases of a group that still has this epoch, so that the next leader waits for it.
+ * @param generation increases each time the worker connects; {@link #LEFT} if the worker no longer holds leases
+ */
   record RegisterWorker(String name, long epoch, long session, long generation) implements Command {
     public static final long LEFT = -1;
 
@@ -228,7 +226,8 @@ public sealed interface Command {
     }
   }
 
-  /** Replaces the retention policies by a higher version. Returns 1; 0 if it is not higher. */
+  /**  Replaces the retention policies with a newer version. Returns 1 on success, or 0 if the version is not newer.
+ */
   record ReplaceRetention(long version, List<RetentionPolicy> policies, boolean isPaused)
       implements SingleCommand {
     public ReplaceRetention {
@@ -246,11 +245,9 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Removes what their retention policies allow from these subjects.
-   *
-   * @param tenantPrefixes the prefixes of their tenants, which confine the ID floors
-   */
+  /**  Enforces the retention policies of the given subjects.
+ * @param tenantPrefixes the prefixes of their tenants, which scope the ID floors
+ */
   record ApplyRetention(List<Subject> subjects, List<String> tenantPrefixes) implements Command {
     public ApplyRetention {
       subjects = List.copyOf(subjects);
@@ -275,25 +272,17 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Removes up to {@code maxRows} expired messages, expired keys, and unreadable messages each.
-   * Also continues the searches of groups for older work.
-   */
+  /**  Removes up to {@code maxRows} expired messages, expired keys, and unreadable messages each. Also continues the groups' scans for pre-existing work.
+ */
   record Expire(int maxRows) implements Command {}
 
-  /**
-   * Skips every id that a restored shard may have given out after its backup: from the next entry
-   * on, ids are above that entry's time in microseconds. A fixed distance would repeat ids if the
-   * same backup is restored twice.
-   */
+  /**  Skips every ID that a restored shard may have assigned after its backup: from the next entry on, IDs are above that entry's time in microseconds. A fixed offset would reuse IDs if the same backup is restored twice.
+ */
   record SkipIds() implements Command {}
 
-  /**
-   * Adopts subjects from the archive before it is opened; those that are known already are adopted
-   * again. Has an effect only if {@link OpenArchive} would have one.
-   *
-   * @param incarnation the first such command decides it; later ones do not change it
-   */
+  /**  Adopts subjects from the archive before it is opened; already known subjects are adopted again. Has an effect only if {@link OpenArchive} would take effect.
+ * @param incarnation set by the first such command, and ignored afterwards
+ */
   record AdoptSubjects(Incarnation incarnation, List<AdoptedSubject> subjects) implements Command {
     public AdoptSubjects {
       subjects = List.copyOf(subjects);
@@ -312,26 +301,22 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * A subject that a new log starts from.
-   *
-   * @param reserved by rising ids; a run that ends at the head can still grow
-   * @param continued whether this only adds {@code reserved} to a subject that was adopted before:
-   *     a subject can have more runs than one log entry can hold
-   */
+  /**  A subject that a new log starts from.
+ * @param reserved in ascending ID order; a run that ends at the head can still grow
+ * @param continued whether this only adds {@code reserved} to a subject that was adopted before: a subject can have more runs than one log entry can hold
+ */
   record AdoptedSubject(ArchivedSubject known, List<ReservedRange> reserved, boolean continued) {
     public AdoptedSubject {
       reserved = List.copyOf(reserved);
     }
   }
 
-  /**
-   * Opens the archive: from here on, ids may be given out, and what gets one must be archived. Has
-   * an effect once per log. Below feature level 3, the log must not have given out an ID.
-   */
+  /**  Opens the archive. From then on, IDs may be assigned, and everything that gets an ID must be archived. Takes effect once per log. Below feature level 3, the log must not have assigned any ID yet.
+ */
   record OpenArchive(long incarnation) implements Command {}
 
-  /** Records that the unreadable messages up to this id are removed from the archive as well. */
+  /**  Records that the unreadable messages up to this ID are removed from the archive as well.
+ */
   record MarkRemoved(Subject subject, long upToId) implements Command {
     @Override
     public int weight() {
@@ -342,13 +327,9 @@ public sealed interface Command {
   /** Removes everything up to this log index from the backlog, because it is in the archive. */
   record MarkArchived(long upToIndex) implements Command {}
 
-  /**
-   * Lets replicas delete their copies of a subject's oldest local messages, which the leader has
-   * found in the archive. Also records the ranges of messages that left the store without them. Has
-   * no effect unless it continues the subject's last such command.
-   *
-   * @param ranges the messages among these IDs, in ID order
-   */
+  /**  Lets replicas delete their copies of a subject's oldest local messages, which the leader has verified in the archive. Also records the ranges of messages that were deleted from the store without a recorded range. Has no effect unless it continues where the subject's previous eviction ended.
+ * @param ranges the messages among these IDs, in ID order
+ */
   record Evict(Subject subject, long fromId, long toId, List<EvictedRange> ranges)
       implements Command {
     public Evict {
@@ -368,10 +349,8 @@ public sealed interface Command {
     }
   }
 
-  /**
-   * Gives up evicted messages that the archive has lost, so that readers continue after them.
-   * Returns how many messages it has skipped; one command skips a limited number of ranges.
-   */
+  /**  Skips evicted messages that the archive has lost, so that readers continue after them. Returns how many messages it has skipped; one command skips a limited number of ranges.
+ */
   record SkipLost(Subject subject, long fromId, long toId) implements SubjectCommand {
     @Override
     public int minLevel() {

@@ -70,9 +70,7 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The only reader and writer of {@code log.proto}. Refuses fields and commands that a newer version
- * wrote, and never skips them: a replica that skips a command differs from the others.
+/**  Encodes and decodes the log entries defined in {@code log.proto}. Rejects fields and commands that a newer version wrote, and never skips them: a replica that skips a command diverges from the others.
  */
 public final class CommandCodec {
   private CommandCodec() {}
@@ -103,13 +101,14 @@ public final class CommandCodec {
     }
   }
 
-  /** Returns the leader's time of an encoded entry, also if a newer version wrote it. */
+  /**  Returns the leader timestamp of an encoded entry, even if a newer version wrote it.
+ */
   public static long leaderTimeMillis(ByteBuffer bytes) throws IOException {
     return parse(bytes).getLeaderTimeMillis();
   }
 
   private static LogEntry parse(ByteBuffer bytes) throws IOException {
-    // Only the input of an immutable ByteString avoids copies.
+    // The input stream avoids copies only if it reads from an immutable ByteString.
     CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
     in.enableAliasing(true);
     return LogEntry.parseFrom(in);
@@ -254,9 +253,9 @@ public final class CommandCodec {
     return proto.build();
   }
 
-  /**
-   * @param subjects those of the entry so far, so that messages of one subject share the object
-   */
+  /** 
+ * @param subjects the subjects decoded from this entry so far, so that messages can share instances
+ */
   private static Command command(LogSubmission proto, Map<String, Subject> subjects) {
     return switch (proto.getCommandCase()) {
       case APPEND_BATCH -> appendBatch(known(proto.getAppendBatch()), subjects);

@@ -9,9 +9,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * A file that only takes space. If another program fills the disk, the node deletes it, and so can
- * still elect a leader and purge. CockroachDB has such a file, too. One thread at a time.
+/**  A placeholder file that reserves disk space, like CockroachDB's ballast file. If another program fills the disk, the node deletes the file so that it can still elect a leader and purge. Not thread-safe.
  */
 final class Ballast {
   private static final Logger log = LoggerFactory.getLogger(Ballast.class);
@@ -19,10 +17,12 @@ final class Ballast {
   /** The file grows in steps, so that it does not delay the log's fsyncs. */
   private static final int STEP_BYTES = 1 << 20;
 
-  /** A program that is filling the disk would take the ballast's space, too; it soon gives up. */
+  /**  The delay before deleting the ballast. A program that is filling the disk would also consume the freed space, but soon gives up.
+ */
   static final long PATIENCE_MILLIS = 2_000;
 
-  /** On a disk with much room, the file can wait for this long; many nodes live shorter. */
+  /**  The delay before creating the ballast on a disk with plenty of space. Many nodes exit before then.
+ */
   private static final long DELAY_MILLIS = 5 * 60_000;
 
   private static final long MUCH_ROOM_RESERVES = 10;

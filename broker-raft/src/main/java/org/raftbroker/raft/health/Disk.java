@@ -17,23 +17,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * Watches the disk of the data directory: its free space, and how long it takes to write and fsync
- * a small file. That probe is the same on every node, whatever its role and load, so nodes can
- * compare their disks. Two threads of its own touch the disk; the accessors never block.
+/**  Monitors the data directory's disk: its free space, and how long it takes to write and fsync a small file. That probe is the same on every node, regardless of its role and load, so nodes can compare their disks. Two dedicated threads access the disk; the accessors never block.
  */
 public final class Disk implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Disk.class);
 
   private static final long PERIOD_MILLIS = 1_000;
 
-  /** Close to the reserve, the free space is measured this often. */
+  /**  The interval for measuring free space when it is close to the reserve.
+ */
   private static final long MIN_PERIOD_MILLIS = 50;
 
-  /** No node fills its disk faster: 2 GB a second. */
+  /**  An upper bound on the rate at which a node fills its disk: 2 GB per second.
+ */
   private static final long MAX_BYTES_PER_MILLI = 2_000_000;
 
-  /** So many probes are remembered; a pause of the disk or the process delays only a few. */
+  /**  The number of recent probes to keep. A disk or process pause delays only a few of them.
+ */
   private static final int PROBES = 5;
 
   private final Path probeFile;
@@ -42,7 +42,7 @@ public final class Disk implements AutoCloseable {
   private final Ballast ballast;
   private volatile @Nullable Scheduler threads;
 
-  // Only touched by the probe.
+  // Accessed only by the probe.
   private final long[] probeMillis = new long[PROBES];
 
   private volatile long freeBytes;
@@ -51,7 +51,8 @@ public final class Disk implements AutoCloseable {
   private volatile long fastestMillis;
   private volatile long probeSteps; // odd during a probe
 
-  /** Measures the disk of an existing directory. If it is full, deletes the ballast at once. */
+  /**  Measures the disk of an existing directory. If it is full, deletes the ballast immediately.
+ */
   public Disk(Path directory, DiskConfig config) throws IOException {
     this.probeFile = directory.resolve("probe");
     this.store = Files.getFileStore(directory);
@@ -129,17 +130,20 @@ public final class Disk implements AutoCloseable {
     return isLow;
   }
 
-  /** Returns how long the last probes took, typically. */
+  /**  Returns the typical latency of recent probes.
+ */
   public long typicalMillis() {
     return typicalMillis;
   }
 
-  /** Returns how long the last probes took at least. */
+  /**  Returns the minimum latency of recent probes.
+ */
   public long fastestMillis() {
     return fastestMillis;
   }
 
-  /** Tells a stall whether a probe is in progress, and whether it is still the same one. */
+  /**  Reports to a stall detector whether a probe is in progress, and whether it is still the same probe.
+ */
   public void report(Stall stall) {
     long step = probeSteps;
     stall.observe(step % 2 == 1, step);

@@ -2,13 +2,11 @@ package org.raftbroker.raft.health;
 
 import org.raftbroker.proto.cluster.HealthReport;
 
-/**
- * What a replica reports about itself to its leader.
- *
+/**  A replica's health report to its leader.
  * @param isLow whether its disk has reached the reserve
- * @param delayMillis how long a write takes it; during a stall, how long that has lasted
+ * @param delayMillis its write latency, or the duration of the current stall
  * @param reachesLeader whether its node can forward publishes to the leader
- * @param wantsToLead whether it is the preferred leader, and has been well for a while
+ * @param wantsToLead whether it is the preferred leader and has been healthy for a while
  */
 public record Health(
     long freeBytes,
@@ -17,15 +15,18 @@ public record Health(
     long delayMillis,
     boolean reachesLeader,
     boolean wantsToLead) {
-  /** Equal disks differ by less, even under load. */
+  /**  The latencies of identical disks differ by less than this factor, even under load.
+ */
   private static final long MUCH_SLOWER = 5;
 
-  /** Returns whether a write that takes {@code millis} is much slower than one of this replica. */
+  /**  Returns whether this replica's write latency is much lower than {@code millis}.
+ */
   public boolean isMuchFasterThan(long millis) {
     return MUCH_SLOWER * delayMillis < millis;
   }
 
-  /** Returns whether the disk is well above its reserve; equal disks reach that together. */
+  /**  Returns whether the disk is well above its reserve. The margin matters because identical disks reach the reserve at the same time.
+ */
   boolean hasRoom() {
     return freeBytes > reserveBytes + reserveBytes / 2;
   }

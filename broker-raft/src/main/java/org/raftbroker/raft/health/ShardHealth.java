@@ -9,16 +9,11 @@ import java.util.stream.Stream;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * The health of a shard's voters as its leader knows it, and what follows from that. Pure.
- *
- * <p>A leader gives way only if the followers that do better are a majority without it. So nothing
- * changes when all nodes have the same problem, or when the shard needs the leader's disk anyway.
- *
- * @param slowMillis how long the leader has been stalled, or its writes have taken at least for
- *     some seconds; 0 if that is too short to matter
+/**  The leader's view of the health of a shard's voters, and the decisions derived from it. Free of side effects. 
+ * <p>A leader steps down only if the healthier followers form a majority without it. Leadership therefore does not move when all nodes have the same problem, or when the quorum needs the leader's disk anyway.
+ * @param slowMillis the duration of the leader's stall, or its minimum write latency over the last few seconds; 0 if negligible
  * @param followers the other voters that have reported recently
- * @param voters how many there are, including the leader and those that are silent
+ * @param voters the number of voters, including the leader and unresponsive followers
  */
 public record ShardHealth(
     String leaderId, Health leader, long slowMillis, Map<String, Health> followers, int voters) {
@@ -26,22 +21,28 @@ public record ShardHealth(
     followers = Map.copyOf(followers);
   }
 
-  /** Why a leader hands over. */
+  /**  The reason for a leadership transfer.
+ */
   public enum Cause {
-    /** It is stalled, or its disk is much slower than those of its followers. */
+    /**  The leader is stalled, or its disk is much slower than its followers' disks.
+ */
     SLOW,
-    /** Its disk has reached the reserve. */
+    /**  The leader's disk has reached the reserve.
+ */
     LOW_ON_SPACE,
-    /** Other nodes cannot forward publishes to it. */
+    /**  Other nodes cannot forward publishes to the leader.
+ */
     UNREACHABLE,
     /** Nothing is wrong, but another replica is the preferred leader. */
     NOT_PREFERRED
   }
 
-  /** A reason to hand over, and the followers that may take over, the best one first. */
+  /**  A reason to transfer leadership, and the candidate successors in order of preference.
+ */
   public record HandOver(Cause cause, List<String> successors) {}
 
-  /** Returns whether another replica should lead, and which. */
+  /**  Returns the leadership transfer that should take place, if any.
+ */
   public Optional<HandOver> handOver() {
     return toMajority(Cause.SLOW, one -> one.isMuchFasterThan(slowMillis))
         .or(() -> toMajority(Cause.LOW_ON_SPACE, one -> leader.isLow() && one.hasRoom()))
@@ -67,10 +68,8 @@ public record ShardHealth(
         : Optional.of(new HandOver(cause, successors));
   }
 
-  /**
-   * Returns the refusal for publishes, if they would need a disk that has reached its reserve: that
-   * of the leader, or one without which there is no majority.
-   */
+  /**  Returns the error for publishes if a required disk has reached its reserve: either the leader's disk, or a disk that is needed for a majority.
+ */
   public Optional<BrokerException> diskFull() {
     if (leader.isLow()) {
       return Optional.of(diskFull(leaderId, leader));
@@ -93,10 +92,8 @@ public record ShardHealth(
             memberId, disk.freeBytes(), DiskBudget.resumeBytes(disk.reserveBytes())));
   }
 
-  /**
-   * Returns whether a follower should be sent no entries, because they would fill its disk and the
-   * others are a majority without it. It then keeps the room to receive a snapshot after a purge.
-   */
+  /**  Returns whether to pause replication to a follower, because entries would fill its disk and the other voters form a majority without it. This leaves the follower enough space to receive a snapshot after a purge.
+ */
   public boolean holdsBack(String followerId) {
     Health follower = followers.get(followerId);
     return follower != null && follower.isNearlyFull() && isMajority(one -> !one.isNearlyFull());

@@ -1,8 +1,6 @@
 package org.raftbroker.raft.health;
 
-/**
- * How long some work has made no progress. It counts observations and reads no clock, so a pause of
- * the whole process, after which everything looks late, counts as a single one. One thread.
+/**  Measures how long work has made no progress. It counts observations instead of reading a clock, so a process-wide pause, after which everything appears late, counts as a single observation. Not thread-safe.
  */
 public final class Stall {
   private final long periodMillis;
@@ -17,7 +15,8 @@ public final class Stall {
     this.periodMillis = periodMillis;
   }
 
-  /** Records whether work is pending; {@code position} changes whenever some is done. */
+  /**  Records whether work is pending; {@code position} changes whenever the work makes progress.
+ */
   public void observe(boolean isPending, long position) {
     millis = wasPending && isPending && position == this.position ? millis + periodMillis : 0;
     this.wasPending = isPending;

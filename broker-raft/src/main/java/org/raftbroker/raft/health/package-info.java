@@ -1,7 +1,4 @@
-/**
- * Whether a node can do its part: the space and the speed of its disk, and the rules by which a
- * shard refuses publishes or changes its leader. Only {@code Disk} and {@code Ballast} touch files
- * and threads.
+/**  Node health: disk space and latency, and the rules by which a shard rejects publishes or changes its leader. Only {@code Disk} and {@code Ballast} use files and threads.
  */
 @NullMarked
 package org.raftbroker.raft.health;

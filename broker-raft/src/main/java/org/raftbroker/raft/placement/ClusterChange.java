@@ -8,15 +8,14 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.placement.ClusterMember.State;
 
-/**
- * Changes of the cluster map that operators can request. Pure.
- *
- * <p>A change that makes no sense is refused with a {@link BrokerException} that says why.
+/**  Cluster map changes that operators can request. Free of side effects. 
+ * <p>An invalid change is rejected with a {@link BrokerException} that gives the reason.
  */
 public final class ClusterChange {
   private ClusterChange() {}
 
-  /** Moves all replicas away from a member, which stays a member. */
+  /**  Moves all replicas off a member, which remains in the cluster.
+ */
   public static ClusterMap drain(ClusterMap map, String memberId) {
     return withoutUse(map, memberId, State.DRAINING, "drained");
   }
@@ -60,12 +59,10 @@ public final class ClusterChange {
     return moved;
   }
 
-  /**
-   * Requests the splits that double the shards; the map stays the same if that was done before.
-   *
-   * @param first how many shards the cluster began with
-   * @param shards how many there should be afterwards
-   */
+  /**  Requests the splits that double the shard count. Idempotent.
+ * @param first the initial shard count
+ * @param shards the target shard count
+ */
   public static ClusterMap split(ClusterMap map, int first, int shards) {
     int count = map.placements().size();
     if (shards == Math.max(count, map.targetShards())) {

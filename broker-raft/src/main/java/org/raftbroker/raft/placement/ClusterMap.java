@@ -11,19 +11,14 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Layout;
 
-/**
- * The cluster's members, and which of them should have which replicas. The map says what is wanted;
- * the Raft groups follow it one step at a time, and report themselves how far they are.
- *
- * @param replicas how many replicas a shard has, if there are enough members; at least 1
- * @param members by id
- * @param placements by shard: the members that should have a replica, without repetition; the first
- *     should lead
- * @param accessPolicy keys, permissions and tenants, which every node needs, too; not interpreted
- *     here
- * @param id the cluster's id; empty until the first node has registered
+/**  The cluster's members and replica placement. The map describes the desired state; the Raft groups converge on it step by step, and report their own progress.
+ * @param replicas the replication factor, if there are enough members; at least 1
+ * @param members by ID
+ * @param placements by shard: the members that should have a replica, without duplicates; the first is the preferred leader
+ * @param accessPolicy keys, permissions and tenants, which every node needs, too; not interpreted here
+ * @param id the cluster's ID; empty until the first node has registered
  * @param backupMillis the latest time that a backup can restore; 0 if none was made
- * @param targetShards shards are split until there are so many; 0 if none ever was
+ * @param targetShards the shard count to reach by splitting; 0 if no shard was ever split
  * @param archiveId also recorded in both databases; empty until the cluster has claimed them
  * @param originId the ID of the cluster before its first recovery; empty if it was never recovered
  */
@@ -46,7 +41,8 @@ public record ClusterMap(
     placements = placements.stream().map(List::copyOf).toList();
   }
 
-  /** Returns a map in which nothing is placed yet. */
+  /**  Returns a map with no replicas placed yet.
+ */
   public static ClusterMap of(int replicas, int shards, Collection<ClusterMember> firstMembers) {
     SortedMap<String, ClusterMember> members = new TreeMap<>();
     firstMembers.forEach(member -> members.put(member.id(), member));
@@ -65,12 +61,14 @@ public record ClusterMap(
         UnknownFields.NONE);
   }
 
-  /** Returns the members that should have a replica of a shard; the first should lead. */
+  /**  Returns the members that should have a replica of a shard; the first is the preferred leader.
+ */
   public List<String> placement(int shard) {
     return placements.get(shard);
   }
 
-  /** Returns the same, or that of its parent for a shard that is newer than this map. */
+  /**  Returns a shard's placement, or its parent's placement if the shard is newer than this map.
+ */
   public List<String> likelyPlacement(int shard, Layout layout) {
     return shard < placements.size()
         ? placement(shard)
@@ -90,7 +88,8 @@ public record ClusterMap(
     return placements.stream().anyMatch(placement -> placement.contains(memberId));
   }
 
-  /** Returns the ids of the members that may have replicas, rising. */
+  /**  Returns the IDs of the members that may have replicas, in ascending order.
+ */
   public List<String> activeMembers() {
     return members.values().stream()
         .filter(member -> member.state() == ClusterMember.State.ACTIVE)
@@ -98,7 +97,8 @@ public record ClusterMap(
         .toList();
   }
 
-  /** Returns the highest feature level that all members support; 0 if one has never registered. */
+  /**  Returns the highest feature level that all members support, or 0 if any member has never registered.
+ */
   public int commonLevel() {
     return members.values().stream().mapToInt(ClusterMember::supportedLevel).min().orElse(0);
   }
@@ -115,7 +115,8 @@ public record ClusterMap(
     return withMembers(changed);
   }
 
-  /** Another common level resets the timer of an upgrade: each level gets the whole time. */
+  /**  Replaces the members. A change of the common level resets the upgrade timer, so that each level gets the full rollback window.
+ */
   private ClusterMap withMembers(SortedMap<String, ClusterMember> changed) {
     ClusterMap map =
         new ClusterMap(
@@ -172,10 +173,8 @@ public record ClusterMap(
         unknown);
   }
 
-  /**
-   * Returns the map with every shard of a layout. Those that it lacks are where they were made. A
-   * doubling that has begun will be completed, also if a restore has ended in the middle of it.
-   */
+  /**  Returns the map extended to every shard of a layout. New shards are placed on the members where they were created. A doubling that has started will be completed, even if the cluster was restored to a point in the middle of it.
+ */
   public ClusterMap withShards(Layout layout) {
     return layout.count() <= placements.size()
         ? this
@@ -282,7 +281,8 @@ public record ClusterMap(
         unknown);
   }
 
-  /** Returns this map of a recovered cluster, with what it keeps of the earlier cluster's map. */
+  /**  Returns this recovered cluster's map with the fields that it inherits from the previous cluster's map.
+ */
   public ClusterMap inheriting(ClusterMap earlier) {
     return new ClusterMap(
         replicas,

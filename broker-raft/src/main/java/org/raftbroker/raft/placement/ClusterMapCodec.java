@@ -8,7 +8,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.raftbroker.proto.cluster.ShardPlacement;
 
-/** Encodes and decodes the cluster map. Any thread. */
+/**  Encodes and decodes the cluster map. Thread-safe.
+ */
 public final class ClusterMapCodec {
   private ClusterMapCodec() {}
 
@@ -16,7 +17,8 @@ public final class ClusterMapCodec {
     return toProto(map).toByteString();
   }
 
-  /** Decodes a cluster map; throws if {@link #encode} did not return these bytes. */
+  /**  Decodes a cluster map. Throws if the bytes were not produced by {@link #encode}.
+ */
   public static ClusterMap decode(ByteString bytes) {
     try {
       return fromProto(org.raftbroker.proto.cluster.ClusterMap.parseFrom(bytes));

@@ -1,15 +1,13 @@
 package org.raftbroker.raft.placement;
 
-/**
- * A member, as recorded in the cluster map.
- *
+/**  A member, as recorded in the cluster map.
  * @param grpc address for clients and peers, as {@code host:port}
- * @param raft address for Raft, between replicas of shards
- * @param http address of metrics and health
- * @param disk name of its data directory; a member that lost its disk has another one
- * @param version of the program that it last ran; empty until it has registered
- * @param supportedLevel the highest feature level of that program; 0 until it has registered
- * @param hasArchive whether that program was configured for the archive
+ * @param raft address for Raft traffic
+ * @param http address of the metrics and health endpoints
+ * @param disk name of its data directory; changes when the member loses its disk
+ * @param version the version of the binary that it last ran; empty until it has registered
+ * @param supportedLevel the highest feature level of that binary; 0 until it has registered
+ * @param hasArchive whether that binary was configured for the archive
  */
 public record ClusterMember(
     String id,
@@ -22,12 +20,15 @@ public record ClusterMember(
     int supportedLevel,
     boolean hasArchive) {
 
-  /** What a member may do. */
+  /**  A member's lifecycle state.
+ */
   public enum State {
     ACTIVE,
-    /** Its replicas move away; it stays a member without replicas. */
+    /**  The member's replicas are moved away, but it remains in the cluster.
+ */
     DRAINING,
-    /** Its replicas move away; then it is removed from the map. */
+    /**  The member's replicas are moved away, and it is then removed from the map.
+ */
     LEAVING
   }
 

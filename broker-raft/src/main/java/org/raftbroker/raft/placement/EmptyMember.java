@@ -2,7 +2,8 @@ package org.raftbroker.raft.placement;
 
 import org.raftbroker.message.Layout;
 
-/** Explains to an operator why a member has no replica. Pure. */
+/**  Explains to an operator why a member has no replica. Free of side effects.
+ */
 public final class EmptyMember {
 
   private EmptyMember() {}

@@ -12,18 +12,13 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 
-/**
- * Decides where the replicas of all shards should be. Pure: the same map gives the same result on
- * every node.
- *
- * <p>Any two active members differ by at most one in their number of replicas, and also in the
- * number of shards that they should lead, if the replicas allow it. Existing replicas move only as
- * much as that requires. Each instance computes one placement.
+/**  Computes the replica placement of all shards. Deterministic: the same map gives the same result on every node. 
+ * <p>Any two active members differ by at most one in their number of replicas, and also in the number of shards that they should lead, if the replicas allow it. Existing replicas move only as much as that requires. Each instance computes one placement.
  */
 public final class Placement {
   private final Map<String, NavigableSet<Integer>> shardsByMember = new HashMap<>();
 
-  // How many shards each member has, the lowest number first; equal ones by member id.
+  // The shard count of each member, in ascending order, with ties broken by member ID.
   private final NavigableSet<Load> loads =
       new TreeSet<>(Comparator.comparingInt(Load::replicas).thenComparing(Load::member));
   private final int replicas;
@@ -78,7 +73,8 @@ public final class Placement {
     return made;
   }
 
-  /** Returns the leader first and the others by id: another order must not count as a change. */
+  /**  Returns the leader followed by the other members sorted by ID, so that a reordering does not count as a change.
+ */
   private static List<String> ordered(String leader, List<String> placement) {
     List<String> ordered = new ArrayList<>(placement);
     Collections.sort(ordered);
@@ -121,8 +117,8 @@ public final class Placement {
         return;
       }
       String most = loads.tailSet(new Load(highest, "")).first().member;
-      // The member with the most replicas has a shard that the other one lacks, so one can move. If
-      // possible, move one that it should not lead.
+      // The most loaded member always has a shard that the least loaded member lacks, so a replica
+      // can move. Prefer a replica that is not the preferred leader.
       int follower = indexOf(most, least.member, true);
       int shard = follower >= 0 ? follower : indexOf(most, least.member, false);
       placements.get(shard).set(placements.get(shard).indexOf(most), least.member);
@@ -172,7 +168,7 @@ public final class Placement {
       int fewest = led(shardsByLeader, fullestFirst.get(fullestFirst.size() - 1)).size();
       for (String from : fullestFirst) {
         if (led(shardsByLeader, from).size() - fewest <= 1) {
-          return; // from here on, no member leads few enough to take one
+          return; // no remaining member leads few enough shards to take another
         }
         if (shiftFrom(from, shardsByLeader)) {
           shifted = true;
@@ -209,7 +205,8 @@ public final class Placement {
     return false;
   }
 
-  /** One link of a chain: the shard gets another leader. */
+  /**  One link of a chain: the shard gets a new leader.
+ */
   private record Shift(int shard, String from, String to) {}
 
   private Map<String, List<Integer>> shardsByLeader() {

@@ -7,23 +7,15 @@ import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
-/**
- * Leads from the current placement to the one that should be, one change of the cluster map at a
- * time. Pure.
- *
- * <p>Preferred leaders change at once, because that moves no data. Only a limited number of shards
- * move replicas at the same time. If the node that makes the changes fails, the next one finds
- * everything that it needs in the map and in the groups themselves.
+/**  Moves the current placement towards the desired placement, one cluster map change at a time. Free of side effects. 
+ * <p>Preferred leaders change immediately, because that moves no data. Only a limited number of shards move replicas at the same time. If the node that makes the changes fails, its successor finds everything that it needs in the map and in the Raft groups themselves.
  */
 public final class Rebalance {
   private Rebalance() {}
 
-  /**
-   * Returns the map after the next change; the same map if nothing must change, or not yet.
-   *
-   * @param isSettled whether exactly the members that the map names have a replica of a shard that
-   *     votes; called only where the result matters
-   */
+  /**  Returns the map after the next change, or the same map if no change is needed or possible yet.
+ * @param isSettled whether a shard's voters exactly match its placement; called only when the result matters
+ */
   public static ClusterMap next(ClusterMap map, int maxMoves, IntPredicate isSettled) {
     if (map.paused()) {
       return map;
@@ -40,7 +32,8 @@ public final class Rebalance {
       }
     }
     for (int shard : misplaced) {
-      // A shard that is already moving may get another target, as its first one may have died.
+      // A shard that is already moving may be retargeted, because its original target may have
+      // failed.
       if (moving.size() < maxMoves || moving.contains(shard)) {
         moving.add(shard);
       } else {
@@ -57,7 +50,7 @@ public final class Rebalance {
             .map(ClusterMember::id)
             .filter(id -> !map.isUsed(id))
             .toList();
-    // Before all shards are settled, the group of one may still count a member that is leaving.
+    // Until all shards have settled, a leaving member may still belong to a Raft group.
     if (leaving.isEmpty() || !IntStream.range(0, map.placements().size()).allMatch(isSettled)) {
       return map;
     }
@@ -68,7 +61,8 @@ public final class Rebalance {
     return changed;
   }
 
-  /** Returns the shards whose replicas are not on the members where they should be, rising. */
+  /**  Returns the shards whose replicas differ from the desired placement, in ascending order.
+ */
   public static List<Integer> misplaced(ClusterMap map) {
     return misplaced(map, Placement.of(map));
   }

@@ -5,9 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import org.raftbroker.proto.cluster.ClusterMap;
 
-/**
- * The fields of a cluster map that only newer versions know. A node that changes the map writes
- * them back as they were.
+/**  Cluster map fields that were added by newer versions. A node preserves them when it updates the map.
  */
 public record UnknownFields(
     UnknownFieldSet ofMap,

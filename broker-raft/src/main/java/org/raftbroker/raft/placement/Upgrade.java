@@ -6,20 +6,15 @@ import java.util.stream.Collectors;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * Decides when the way back to an older version ends. Pure.
- *
- * <p>All members count, including those that are down: a majority is not enough, because the others
- * could never return.
+/**  Decides when an upgrade is finalized, which closes the rollback window. Free of side effects. 
+ * <p>All members are considered, including those that are down. A majority is not enough, because the remaining members could never rejoin.
  */
 public final class Upgrade {
   private Upgrade() {}
 
-  /**
-   * Makes the highest level that all members support the target.
-   *
-   * @throws BrokerException if only some members support a higher level than the target
-   */
+  /**  Sets the target to the highest level that all members support.
+ * @throws BrokerException if only some members support a higher level than the target
+ */
   public static ClusterMap finalized(ClusterMap map) {
     int common = map.commonLevel();
     if (common > map.levels().target()) {
@@ -41,13 +36,9 @@ public final class Upgrade {
             .formatted(highest, behind));
   }
 
-  /**
-   * Starts the timer once all members support a higher level, and finalizes when it has run out. A
-   * shorter setting, such as that of another leader, starts the timer again: the way back must not
-   * end without notice.
-   *
-   * @param finalizeAfter zero turns the timer off
-   */
+  /**  Starts the timer once all members support a higher level, and finalizes when it expires. A shorter setting, for example on a new leader, restarts the timer, because the rollback window must not close without notice.
+ * @param finalizeAfter zero turns the timer off
+ */
   public static ClusterMap timed(ClusterMap map, Duration finalizeAfter, long nowMillis) {
     Levels levels = map.levels();
     if (map.commonLevel() <= levels.target()) {

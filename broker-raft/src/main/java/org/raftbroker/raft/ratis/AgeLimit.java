@@ -18,12 +18,8 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.AgingSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Purges messages that are older than their subject's maximum age. The leader makes repeated passes
- * over the subjects that have both a maximum age and messages. A slow archive delays the purges,
- * but does not hold up other shards.
- *
- * <p>Only used on one thread.
+/**  Purges messages that are older than their subject's maximum age. The leader makes repeated passes over the subjects that have both a maximum age and messages. A slow archive delays the purges, but does not hold up other shards. 
+ * <p>Confined to one thread.
  */
 final class AgeLimit {
   private static final int PAGE_SUBJECTS = 1_000;
@@ -65,7 +61,8 @@ final class AgeLimit {
     this.clockMillis = clockMillis;
   }
 
-  /** Does a bounded amount of work, and returns whether more can be done at once. */
+  /**  Does a bounded amount of work, and returns whether more can be done immediately.
+ */
   boolean step() throws InterruptedException, ExecutionException, TimeoutException {
     if (!shard.leads() || reader.retention().isPaused()) {
       page.clear();

@@ -36,11 +36,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Reads replicas for backups, without ever holding the cluster back. A checkpoint links to files
- * that the store would delete, so it is given up when its reader is gone or half of the disk's
- * reserve is used. Checkpoints and the log have a thread each, so that a large copy does not delay
- * the log.
+/**  Reads replicas for backups without ever blocking the cluster. A checkpoint pins files that the store would otherwise delete, so it is released when its reader disappears or half of the disk reserve is used. Checkpoints and the log are read on separate threads, so that a large copy does not delay log reads.
  */
 final class BackupReader implements BackupSource, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BackupReader.class);
@@ -48,10 +44,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private static final Duration UNREAD_LIMIT = Duration.ofMinutes(10);
   private static final Duration CHECK_PERIOD = Duration.ofSeconds(2);
 
-  /**
-   * A log that is further ahead was stamped by a wrong clock. A backup with that time would wait
-   * for it, and then prune all other backups.
-   */
+  /**  A log time that is further in the future comes from a faulty clock. A backup with that timestamp would wait until that time, and then prune all other backups.
+ */
   private static final Duration MAX_SKEW = Duration.ofSeconds(20);
 
   private static final int MAX_CHECKPOINTS_OF_SHARD = 4;
@@ -68,7 +62,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
   private final Scheduler fileThread;
   private final Scheduler logThread;
 
-  // By id, the least recently read first. Only touched on fileThread.
+  // Keyed by ID, least recently read first. Confined to fileThread.
   private final Map<String, Lease> leases = new LinkedHashMap<>();
 
   private record Lease(RatisReplica replica, List<File> files, long readNanos) {}
@@ -101,7 +95,8 @@ final class BackupReader implements BackupSource, AutoCloseable {
     return caughtUp(shard).thenCompose(replica -> on(fileThread, () -> take(replica, count)));
   }
 
-  /** Returns the subjects that a backup of so many shards expects of a replica. */
+  /**  Returns the hash range that a backup with the given shard count expects of a replica.
+ */
   private HashRange expected(RatisReplica replica, int count) {
     Layout layout = shards.layout();
     if (count == 0 && layout.count() > layout.first()) {
@@ -178,17 +173,15 @@ final class BackupReader implements BackupSource, AutoCloseable {
     }
   }
 
-  /**
-   * Tags files as rsync compares them, without reading them. Their names alone would not do: the
-   * stores of other disks, and later stores of this one, use the same names for other content.
-   */
+  /**  Tags files by their metadata, as rsync does, without reading them. Names alone are not sufficient, because stores on other disks and later stores on this disk reuse names for different content.
+ */
   private List<File> files(Path checkpoint, int shard) throws IOException {
     List<File> files = new ArrayList<>();
     try (Stream<Path> all = Files.list(checkpoint)) {
       for (Path file : all.sorted().toList()) {
         String name = file.getFileName().toString();
         long bytes = Files.size(file);
-        // A table never changes. The other files are small, and belong to one checkpoint.
+        // SST files are immutable. The other files are small, and belong to one checkpoint.
         Object version = isTable(name) ? Files.getLastModifiedTime(file) : checkpoint.getFileName();
         String identity = List.of(data.disk(), shard, name, bytes, version).toString();
         String tag = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8)).toString().replace("-", "");
@@ -219,7 +212,7 @@ final class BackupReader implements BackupSource, AutoCloseable {
     leases.put(id, new Lease(lease.replica, lease.files, System.nanoTime()));
     Path file = data.checkpoints().resolve(id).resolve(name);
     if (offset == 0 && isTable(name)) {
-      lease.replica.verify(file); // damage must not reach a backup
+      lease.replica.verify(file); // corruption must not reach a backup
     }
     try (InputStream in = Files.newInputStream(file)) {
       in.skipNBytes(Math.min(offset, Files.size(file)));

@@ -6,18 +6,14 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.apache.ratis.protocol.RaftGroupId;
 
-/**
- * Limits how fast this node receives data for replicas that arrive empty: snapshots, and the log
- * after them. All of them together get at most so many bytes a second. This also slows the senders
- * down, because each sends one request at a time. Entries for replicas that are up to date are
- * never delayed. Any thread; blocks.
+/**  Throttles the snapshots and log entries that this node receives for learners. The rate limit is shared by all learners. It also applies backpressure to the senders, because each sender has one request in flight at a time. Entries for up-to-date replicas are never delayed. Thread-safe; blocks.
  */
 final class CatchUpPace {
   private final long bytesPerSecond;
   private final Predicate<RaftGroupId> isArriving;
   private final LongSupplier nanoClock;
 
-  // When the bytes let in so far will have used up their share of the rate. Guarded by "this".
+  // The time until which the bytes admitted so far use up the rate limit. Guarded by "this".
   private long paidUntilNanos;
 
   CatchUpPace(long bytesPerSecond, Predicate<RaftGroupId> isArriving) {
@@ -41,7 +37,8 @@ final class CatchUpPace {
     }
   }
 
-  /** Returns how long to wait before so many bytes may be let in, and counts them. */
+  /**  Charges the given bytes to the rate limit, and returns how long to wait before admitting them.
+ */
   synchronized long nanosToWait(long bytes) {
     long now = nanoClock.getAsLong();
     long begin = paidUntilNanos - now > 0 ? paidUntilNanos : now;

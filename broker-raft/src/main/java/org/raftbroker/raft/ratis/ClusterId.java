@@ -5,16 +5,14 @@ import java.util.SortedMap;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/** The id that tells clusters with the same name and addresses apart. */
+/**  The ID that distinguishes clusters with the same name and addresses.
+ */
 public final class ClusterId {
   private ClusterId() {}
 
-  /**
-   * Returns the id of the cluster that began on these disks. Their names are random, and the first
-   * members have agreed on them. So each of them computes the same id before its first vote.
-   *
-   * @param firstDisks by member id
-   */
+  /**  Derives the cluster ID from the initial disks. Disk names are random and agreed on by the initial members, so each member computes the same ID before its first vote.
+ * @param firstDisks disk names by member ID
+ */
   public static String of(SortedMap<String, String> firstDisks) {
     String disks =
         firstDisks.entrySet().stream()

@@ -19,20 +19,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All files that a node keeps on disk. One process uses the directory at a time. It belongs to one
- * node of one cluster, and to its first number of shards, for ever, because its files depend on all
+ * All files that a node keeps on disk. One process uses the directory at a time. It is permanently
+ * bound to one node, cluster and initial shard count, because its files depend on all
  * three.
  *
  * <pre>
  * node.properties   the owner of the data, and the name of this disk
- * bootstrap         how this disk became part of the cluster; the cluster's id and feature level
+ * bootstrap         how this disk joined the cluster; the cluster's ID and feature level
  * cluster-time      the last known cluster time
  * lock              held by the running process
  * raft/UUID/        a shard's log, votes and snapshots (Ratis)
- * store/N/1          shard N's store (RocksDB); 2, 3, … after as many snapshots were installed
+ * store/N/1         shard N's store (RocksDB); each installed snapshot increments the number
  * term/N            the highest term in which shard N's replica voted
- * quarantine/N      that shard N is damaged or new here, and how far its arrival has come
- * checkpoints/ID    what a backup is copying
+ * quarantine/N      marks shard N as corrupt or new, and records its rebuild progress
+ * checkpoints/ID    a checkpoint that a backup is copying
  * staging/N         shard N while it is being restored, or split from its parent
  * probe, ballast    see {@link Disk}
  * librocksdbjni…    RocksDB's native library, unpacked at each start
@@ -41,7 +41,8 @@ import org.slf4j.LoggerFactory;
 public final class DataDirectory implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(DataDirectory.class);
 
-  /** The entries that a node overwrites or deletes. */
+  /**  The directory entries that a node overwrites or deletes.
+ */
   private static final List<String> OWN_ENTRIES =
       List.of(
           "raft",
@@ -129,11 +130,8 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /**
-   * Denies other users access. The group of a setgid directory keeps it, because Kubernetes grants
-   * a pod's {@code fsGroup} access that way. A shared directory such as /tmp is not changed; there,
-   * and in a directory of another user, the launcher's umask protects the files.
-   */
+  /**  Denies other users access. The group of a setgid directory keeps its access, because Kubernetes grants a pod's {@code fsGroup} access that way. A shared directory such as /tmp is not changed; there, and in a directory owned by another user, the launcher's umask protects the files.
+ */
   private static void makePrivate(Path root) throws IOException {
     int mode = (Integer) Files.getAttribute(root, "unix:mode");
     int denied = (mode & SETGID) == 0 ? GROUP_ACCESS | OTHER_ACCESS : OTHER_ACCESS;
@@ -155,7 +153,7 @@ public final class DataDirectory implements AutoCloseable {
     try {
       lock = channel.tryLock();
     } catch (OverlappingFileLockException e) {
-      lock = null; // held by this very process
+      lock = null; // already held by this process
     }
     if (lock == null) {
       channel.close();
@@ -200,22 +198,26 @@ public final class DataDirectory implements AutoCloseable {
     return found;
   }
 
-  /** Returns the directory's random name; a node that lost its disk returns with another one. */
+  /**  Returns the directory's random name; a node that lost its disk returns with a different name.
+ */
   public String disk() {
     return name;
   }
 
-  /** Returns how the node divides the disk that the directory is on. */
+  /**  Returns the space budget of the directory's disk.
+ */
   public DiskBudget budget() {
     return disk.budget();
   }
 
-  /** Returns the id of the cluster that the data belongs to; empty while it is unknown. */
+  /**  Returns the ID of the cluster that the data belongs to; empty while it is unknown.
+ */
   public String clusterId() {
     return bootstrap.clusterId();
   }
 
-  /** Returns the feature level that a program needs for this disk. */
+  /**  Returns the feature level that a binary must support to use this disk.
+ */
   public int level() {
     return bootstrap.level();
   }

@@ -10,11 +10,13 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Properties;
 
-/** Makes changes to the file system survive a power failure, and reads files of properties. */
+/**  Utilities for making file system changes durable and for reading properties files.
+ */
 final class Durable {
   private Durable() {}
 
-  /** Reads a file of properties; returns none if it does not exist. */
+  /**  Reads a properties file. Returns empty properties if the file does not exist.
+ */
   static Properties read(Path file) throws IOException {
     Properties properties = new Properties();
     if (Files.exists(file)) {
@@ -25,7 +27,8 @@ final class Durable {
     return properties;
   }
 
-  /** Writes a file of properties; an existing one is replaced completely or not at all. */
+  /**  Writes a properties file, atomically replacing any existing file.
+ */
   static void write(Path file, Properties properties, String comment) throws IOException {
     Path directory = file.toAbsolutePath().getParent();
     if (directory == null) {
@@ -41,7 +44,8 @@ final class Durable {
     sync(directory);
   }
 
-  /** Fsyncs a file, or a directory, which makes new, changed and removed names in it stay so. */
+  /**  Fsyncs a file or directory. Fsyncing a directory makes file creations, renames and deletions in it durable.
+ */
   static void sync(Path path) throws IOException {
     try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
       channel.force(true);

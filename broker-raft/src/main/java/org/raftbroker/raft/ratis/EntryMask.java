@@ -6,13 +6,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.ThreadLocalRandom;
 
-/**
- * Hides runs of zeros in log entries. If power fails during an fsync, a sector that did not reach
- * the disk reads as zeros. Because no entry has a sector of zeros of its own, {@link LogScan} can
- * distinguish such a hole from damage to data that was fsynced.
- *
- * <p>A masked entry is 8 bytes of seed, followed by the entry combined by XOR with the numbers that
- * the seed generates (xorshift; Marsaglia 2003). This is not encryption.
+/**  Hides runs of zeros in log entries. If power fails during an fsync, a sector that did not reach the disk reads as zeros. Because a masked entry never contains an all-zero sector, {@link LogScan} can distinguish such a hole from corruption of data that was fsynced. 
+ * <p>A masked entry is an 8-byte seed, followed by the entry XORed with the sequence that the seed generates (xorshift; Marsaglia 2003). This is not encryption.
  */
 final class EntryMask {
   private static final VarHandle LONG =
@@ -21,7 +16,7 @@ final class EntryMask {
   private EntryMask() {}
 
   static byte[] hide(byte[] entry) {
-    long seed = ThreadLocalRandom.current().nextLong() | 1; // xorshift never leaves 0
+    long seed = ThreadLocalRandom.current().nextLong() | 1; // xorshift needs a non-zero seed
     byte[] masked = new byte[Long.BYTES + entry.length];
     LONG.set(masked, 0, seed);
     System.arraycopy(entry, 0, masked, Long.BYTES, entry.length);

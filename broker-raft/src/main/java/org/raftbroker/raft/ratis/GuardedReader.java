@@ -32,11 +32,7 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**
- * Reads a replica's current store; installing a snapshot replaces the store. A read that the
- * replacement interrupts is repeated on the new store. A read that finds damage takes the replica
- * out of service, because the next read could miss the damage and return too little. A read of a
- * subject that a split has moved fails, because the store's copy is outdated or gone.
+/**  Reads a replica's current store; installing a snapshot replaces the store. A read that is interrupted by the replacement is retried on the new store. A read that finds corruption takes the replica out of service, because the next read could miss the corruption and return incomplete results. A read of a subject that a split has moved fails, because the store's copy is outdated or gone.
  */
 final class GuardedReader implements ShardReader {
   private final int shard;
@@ -50,7 +46,8 @@ final class GuardedReader implements ShardReader {
     this.damaged = damaged;
   }
 
-  /** Reads this store from now on; null if nothing can be read. */
+  /**  Switches reads to the given store. Null makes the replica unreadable.
+ */
   void use(@Nullable RocksShardStore store) {
     this.store = store;
   }
@@ -278,7 +275,7 @@ final class GuardedReader implements ShardReader {
     return read(
         reader -> {
           T answer = action.apply(reader);
-          // Afterwards, because the split may be applied during the read.
+          // Checked afterwards, because the split may be applied during the read.
           if (!reader.split().range().contains(subject)) {
             throw new StoreException("a split has moved \"" + subject + "\" out of shard " + shard);
           }
@@ -287,7 +284,7 @@ final class GuardedReader implements ShardReader {
   }
 
   private <T extends @Nullable Object> T read(Function<ShardReader, T> action) {
-    // In a list, because the action itself may return null.
+    // Wrapped in a list, because the action itself may return null.
     List<T> answer =
         readIfServed(current -> Collections.singletonList(action.apply(current.reader())));
     if (answer == null) {

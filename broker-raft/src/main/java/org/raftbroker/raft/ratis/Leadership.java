@@ -16,37 +16,38 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * Moves a shard's leadership to where it belongs. A leader hands over when {@link ShardHealth} says
- * so. The preferred leader asks to lead once it has been well for a while; only it knows that it is
- * not about to stop.
- *
- * <p>One thread calls {@link #check}, which does not block. Hand-overs run on other threads.
+/**  Moves a shard's leadership to the most suitable replica. A leader transfers leadership when {@link ShardHealth} calls for it. The preferred leader requests leadership once it has been healthy for a while, because only that replica knows that it is not about to shut down. 
+ * <p>One thread calls {@link #check}, which does not block. Transfers run on other threads.
  */
 final class Leadership {
   private static final Logger log = LoggerFactory.getLogger(Leadership.class);
 
   static final long PERIOD_MILLIS = 250;
 
-  /** The preferred leader follows this long before it asks; an election is then over. */
+  /**  How long the preferred leader remains a follower before it requests leadership, so that any election has finished.
+ */
   private static final long FOLLOW_MILLIS = 2_000;
 
-  /** After it had to give way, it must be well for so long; this doubles each time. */
+  /**  How long a replica that had to step down must be healthy before it requests leadership again. Doubles each time.
+ */
   private static final long FIRST_REST_MILLIS = 10_000;
 
   private static final long MAX_REST_MILLIS = 16 * 60_000;
 
   private static final long RETRY_MILLIS = 1_000;
 
-  /** A hand-over that timed out has held up publishes, so one that can wait does. */
+  /**  The backoff for non-urgent transfers after a timeout, because a timed-out transfer has delayed publishes.
+ */
   private static final long RETRY_AFTER_TIMEOUT_MILLIS = 15_000;
 
-  /** A hand-over needs locks of Ratis that a hanging disk may hold. So it gets only this long. */
+  /**  How long a transfer may take before heartbeats are suspended. A transfer needs Ratis locks, which may be held by a thread that is blocked on a hung disk.
+ */
   private static final long MUTE_AFTER_MILLIS = 1_500;
 
   private static final long REACH_MILLIS = 1_000;
 
-  /** Ratis ends a hand-over after a second; this is for one whose end it never reports. */
+  /**  Ratis aborts a transfer after one second. This timeout covers transfers whose completion it never reports.
+ */
   private static final long MAX_TRANSFER_SECONDS = 5;
 
   private final RatisReplica replica;
@@ -57,7 +58,7 @@ final class Leadership {
 
   private volatile String lastError = "no successor responds at its gRPC port";
 
-  // Only touched by check.
+  // Accessed only by check().
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private long wellMillis;
   private long restMillis = FOLLOW_MILLIS;
@@ -65,7 +66,8 @@ final class Leadership {
   private long stalledMillis;
   private long committedBefore;
   private Cause cause = Cause.NOT_PREFERRED;
-  // Completes, after a hand-over, with the time from which on the next one for its cause may begin.
+  // Completes after a transfer, with the earliest time at which another transfer for the same cause
+  // may start.
   private CompletableFuture<Long> nextNanos = CompletableFuture.completedFuture(System.nanoTime());
 
   Leadership(
@@ -81,7 +83,8 @@ final class Leadership {
     this.handOvers = handOvers;
   }
 
-  /** Checks the replica, and acts on what it finds. Call it once in each period. */
+  /**  Checks the replica's health and acts on the result. Must be called once per period.
+ */
   void check() throws TimeoutException {
     ShardHealth health = replica.health.check();
     if (replica.group.isLeader()) {
@@ -110,8 +113,8 @@ final class Leadership {
             && replica.health.impairment() == null
             && !health.leader().isLow();
     wellMillis = isWell ? wellMillis + PERIOD_MILLIS : 0;
-    // A new leader serves only after it has applied everything that was committed before. A replica
-    // that has just arrived may have a complete log long before its store has caught up.
+    // A new leader serves only after it has applied everything that was committed before. A newly
+    // added replica may have a complete log long before its store has caught up.
     boolean keepsUp = replica.appliedIndex() >= committedBefore;
     committedBefore = replica.group.committedIndex();
     replica.health.wantsToLead = wellMillis >= restMillis && keepsUp && isPreferred.getAsBoolean();
@@ -124,7 +127,7 @@ final class Leadership {
       stalledMillis = 0;
       replica.health.isMuted = false;
     }
-    if (nextNanos.isDone()) { // a hand-over in progress may succeed although its cause is gone
+    if (nextNanos.isDone()) { // an ongoing transfer may succeed even if its cause is gone
       gaveWay = replica.health.isMuted;
     }
     health.handOver().ifPresent(this::begin);
@@ -146,7 +149,8 @@ final class Leadership {
     }
   }
 
-  /** Hands over to the first successor that takes it; returns the pause before another try. */
+  /**  Transfers leadership to the first successor that accepts. Returns the delay before the next attempt.
+ */
   private long handOver(HandOver wanted) {
     long pauseMillis = RETRY_MILLIS;
     for (String successor : wanted.successors()) {
@@ -154,8 +158,8 @@ final class Leadership {
         continue;
       }
       long beganNanos = System.nanoTime();
-      // Ratis hands over only to a follower that has acknowledged the leader's newest entry. One
-      // that restarted with all entries never does so while the shard is idle.
+      // Ratis transfers leadership only to a follower that has acknowledged the leader's newest
+      // entry. A follower that restarted with all entries never does so while the shard is idle.
       var unused = shard.writeEmptyEntry();
       Throwable failure =
           replica
@@ -163,7 +167,7 @@ final class Leadership {
               .orTimeout(MAX_TRANSFER_SECONDS, TimeUnit.SECONDS)
               .handle((leader, why) -> why)
               .join();
-      // With a hanging disk, this replica steps down, but does not learn who has won.
+      // With a hung disk, this replica steps down, but does not learn who won the election.
       if (failure == null || !replica.group.isLeader()) {
         log.atLevel(wanted.cause() == Cause.NOT_PREFERRED ? Level.INFO : Level.WARN)
             .addKeyValue("shard", replica.number)

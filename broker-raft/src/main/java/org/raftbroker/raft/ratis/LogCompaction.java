@@ -9,21 +9,19 @@ import org.raftbroker.raft.health.Disk;
 import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**
- * Bounds the disk space of a replica. It takes a snapshot when the log has grown, and drops the log
- * before it. Deleted messages are in three places: the store's files, the snapshot's links to them,
- * and the log. So a store that has shrunk is compacted, and a snapshot follows.
- *
- * <p>One thread calls {@link #limitLog}, another one {@link #compactStore}. Both block.
+/**  Bounds the disk usage of a replica. It takes a snapshot when the log has grown, and purges the preceding log entries. Deleted messages occupy space in three places: the store's files, the snapshot's hard links to them, and the log. So a store that has shrunk is compacted, and a snapshot follows. 
+ * <p>One thread calls {@link #limitLog}, and another thread calls {@link #compactStore}. Both block.
  */
 final class LogCompaction {
 
-  /** Less disk space is not worth a snapshot, and a shorter log is not worth dropping. */
+  /**  The minimum amount of reclaimable space that justifies a snapshot or a log purge.
+ */
   private static final long MIN_BYTES = 4L << 20;
 
   private static final long MIN_BYTES_IF_LOW = 128L << 10;
 
-  /** A snapshot is renewed once it alone holds this part of the store's size. */
+  /**  A snapshot is replaced once the files that only it pins reach the store size divided by this value.
+ */
   private static final long STORE_PER_PINNED = 16;
 
   /** A busy shard takes snapshots more often anyway. */
@@ -32,7 +30,7 @@ final class LogCompaction {
   private final RatisReplica replica;
   private final Disk disk;
 
-  // Only touched by limitLog.
+  // Accessed only by limitLog().
   private @Nullable ShardStateMachine snapshotted;
   private long droppableIndex = RaftLog.INVALID_LOG_INDEX;
 
@@ -45,7 +43,8 @@ final class LogCompaction {
     this.disk = disk;
   }
 
-  /** Compacts a part of the store, once the snapshots have released what the last part replaced. */
+  /**  Compacts part of the store, once no snapshot pins the files that the previous compaction replaced.
+ */
   void compactStore() {
     RocksShardStore store = replica.reader.store();
     if (store == null || !replica.isIntact() || holdsGarbage) {
@@ -62,7 +61,8 @@ final class LogCompaction {
     }
   }
 
-  /** Takes the replica out of service, so that it is repaired or opened again. */
+  /**  Takes the replica out of service, so that it is repaired or reopened.
+ */
   private void stopIfBroken(@Nullable RocksShardStore store, StoreException failure) {
     if (failure.isDamage()) {
       replica.damaged(failure);
@@ -71,7 +71,8 @@ final class LogCompaction {
     }
   }
 
-  /** Takes a snapshot if one is due; {@code config} has this replica's share of the node. */
+  /**  Takes a snapshot if one is due; {@code config} holds this replica's share of the node's budget.
+ */
   void limitLog(RaftConfig config) throws IOException {
     ShardStateMachine machine = replica.stateMachine();
     RaftServer.Division division = replica.group.running();
@@ -85,7 +86,7 @@ final class LogCompaction {
         snapshot(machine, config);
       }
     } finally {
-      // Also after a failed snapshot, which may need the disk space.
+      // Runs even after a failed snapshot, which may have run out of disk space.
       if (machine == snapshotted) {
         dropSome(machine, division.getRaftLog());
       }
@@ -108,12 +109,8 @@ final class LogCompaction {
         || machine.entriesSinceSnapshot.get() >= config.snapshotEveryEntries();
   }
 
-  /**
-   * Returns whether the snapshot must wait because a follower is being sent the latest one, or the
-   * log after it. A new snapshot would remove both, and the follower would start again, endlessly
-   * while clients publish. The wait ends when the log has grown to a quarter of the free disk
-   * space, or the disk has reached its reserve.
-   */
+  /**  Returns whether the snapshot must wait because a follower is being sent the latest snapshot, or the log after it. A new snapshot would remove both, and the follower would keep starting over as long as clients publish. The wait ends when the log has grown to a quarter of the free disk space, or the disk has reached its reserve.
+ */
   private boolean isWaitingForFollower(ShardStateMachine machine, RaftConfig config) {
     return (machine.snapshotsBeingSent.get() > 0 || followerLag() > config.keepEntries())
         && machine.bytesSinceSnapshot.get() < disk.freeBytes() / 4
@@ -140,11 +137,8 @@ final class LogCompaction {
     droppableIndex = firstKept(machine.snapshotIndex(), config);
   }
 
-  /**
-   * Returns the first entry to keep. Some stay for followers that return: a limited number, of at
-   * most a quarter of the bytes between two snapshots, and no more than the snapshot itself has.
-   * For a backup that follows the log, only that quarter is the limit.
-   */
+  /**  Returns the index of the first entry to keep. A limited number of entries is kept for returning followers, bounded by a quarter of the snapshot interval in bytes and by the snapshot's size. For a backup that tails the log, only the quarter-interval bound applies.
+ */
   private long firstKept(long snapshotIndex, RaftConfig config) throws IOException {
     long storeBytes = Math.max(MIN_BYTES, replica.reader.extent().diskBytes());
     long byBytes =
@@ -166,7 +160,7 @@ final class LogCompaction {
     }
     long index = replica.logFiles.nextToDrop(Math.min(droppableIndex, machine.snapshotIndex()));
     if (index >= 0) {
-      var unused = raftLog.purge(index); // Ratis logs a failure
+      var unused = raftLog.purge(index); // Ratis logs any failure
     } else if (machine.snapshotsBeingSent.get() == 0) {
       snapshotted = null;
     }

@@ -18,14 +18,8 @@ import org.raftbroker.raft.ratis.LogScan.Ending;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Prepares the files of a replica's log for Ratis after a crash. Ratis fsyncs the content of its
- * files, but not their names, and treats every entry that does not match its checksum as damage,
- * even in reserved space. So a power failure can leave an unfinished last entry, a complete file
- * under its earlier name, and files that were already deleted.
- *
- * <p>Nothing that was fsynced is removed unless a snapshot has it. Damage is left for Ratis to
- * refuse.
+/**  Repairs a replica's log files after a crash, before Ratis opens them. Ratis fsyncs file contents but not directory entries, and treats every checksum mismatch as corruption, even in preallocated space. A power failure can leave a torn last entry, a complete segment under its old name, and files that had already been deleted. 
+ * <p>Fsynced data is never removed unless a snapshot covers it. Corruption is left for Ratis to reject.
  */
 final class LogFiles {
   private static final Logger log = LoggerFactory.getLogger(LogFiles.class);
@@ -37,7 +31,7 @@ final class LogFiles {
 
   private final Path groupDirectory;
 
-  // Only touched by the thread that starts the replica.
+  // Confined to the thread that starts the replica.
   private @Nullable Extent extent;
   private boolean damaged;
 
@@ -45,23 +39,19 @@ final class LogFiles {
     this.groupDirectory = groupDirectory;
   }
 
-  /**
-   * One file of the log.
-   *
-   * @param last index of its last entry; one before {@code first} if it has none
-   * @param lastTerm -1 if it was not read
-   */
+  /**  A log segment file.
+ * @param last index of its last entry; one before {@code first} if it has none
+ * @param lastTerm -1 if it was not read
+ */
   record Segment(Path file, long first, long last, long lastTerm) {}
 
   /** The range of entries in the log. */
   private record Extent(long firstIndex, TermIndex last) {}
 
-  /**
-   * Repairs the log as far as possible.
-   *
-   * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
-   * @return term of the last entry; 0 if there is none, or if the end of the log is damaged
-   */
+  /**  Repairs the log as far as possible.
+ * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
+ * @return term of the last entry; 0 if there is none, or if the end of the log is corrupt
+ */
   long repair(long snapshotIndex) throws IOException {
     List<Segment> segments = segments();
     for (int i = 0; i < segments.size(); i++) {
@@ -80,17 +70,14 @@ final class LogFiles {
     return extent == null ? 0 : extent.last.getTerm();
   }
 
-  /**
-   * Checks that log and store have every entry between them. Ratis applies an entry only after its
-   * fsync, so a crash never leaves a store that is ahead of its log.
-   *
-   * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
-   * @param appliedIndex index of the last entry in the store, not below the snapshot's
-   * @throws CorruptedFileException if entries are missing
-   */
+  /**  Checks that the log and the store together contain every entry. Ratis applies an entry only after its fsync, so a crash never leaves a store that is ahead of its log.
+ * @param snapshotIndex index of the replica's latest snapshot; -1 if it has none
+ * @param appliedIndex index of the last entry in the store, not below the snapshot index
+ * @throws CorruptedFileException if entries are missing
+ */
   void requireWhole(long snapshotIndex, long appliedIndex) throws CorruptedFileException {
     if (damaged) {
-      return; // Ratis will refuse it
+      return; // Ratis will reject it
     }
     long last = extent == null ? snapshotIndex : Math.max(extent.last.getIndex(), snapshotIndex);
     if (last < appliedIndex) {
@@ -108,7 +95,8 @@ final class LogFiles {
     return new CorruptedFileException(groupDirectory.toFile(), what);
   }
 
-  /** Removes the log if a snapshot is newer than all of it: Ratis could not append to it. */
+  /**  Removes the log if the snapshot is newer than its last entry, because Ratis could not append to it.
+ */
   void dropIfBehind(long snapshotIndex) throws IOException {
     if (extent != null && extent.last.getIndex() < snapshotIndex) {
       for (Segment segment : segments()) {
@@ -118,20 +106,16 @@ final class LogFiles {
     }
   }
 
-  /**
-   * Removes the oldest files, until those that end before the snapshot's last entry have at most
-   * {@code keptBytes}.
-   */
+  /**  Removes the oldest segments until the segments that end before the snapshot index total at most {@code keptBytes}.
+ */
   void shorten(long snapshotIndex, long keptBytes) throws IOException {
     for (Segment old : endingBefore(firstWithin(snapshotIndex, keptBytes))) {
       Files.delete(old.file);
     }
   }
 
-  /**
-   * Returns the first entry to keep, so that the files that end before the snapshot's last entry
-   * have at most {@code keptBytes}.
-   */
+  /**  Returns the first entry to keep, so that the segments that end before the snapshot index total at most {@code keptBytes}.
+ */
   long firstWithin(long snapshotIndex, long keptBytes) throws IOException {
     List<Segment> old = endingBefore(snapshotIndex);
     long bytes = 0;
@@ -144,11 +128,8 @@ final class LogFiles {
     return 0;
   }
 
-  /**
-   * Returns up to which entry to drop the log now; -1 if no file ends before {@code index}. The log
-   * writes nothing while it deletes files. So a step has only ten files, or a tenth of them if that
-   * is more.
-   */
+  /**  Returns the index up to which to purge the log now, or -1 if no segment ends before {@code index}. Log writes stall while segments are deleted, so each step deletes only ten segments or a tenth of them, whichever is more.
+ */
   long nextToDrop(long index) throws IOException {
     List<Segment> old = endingBefore(index);
     int files = Math.min(old.size(), Math.max(DROPPED_FILES, old.size() / DROPPED_FILES));
@@ -159,7 +140,8 @@ final class LogFiles {
     return segments().stream().takeWhile(one -> 0 <= one.last && one.last < index).toList();
   }
 
-  /** Returns the files of the log, oldest first. */
+  /**  Returns the log segments, oldest first.
+ */
   List<Segment> segments() throws IOException {
     List<Segment> segments = new ArrayList<>();
     Path current = groupDirectory.resolve("current");
@@ -189,7 +171,8 @@ final class LogFiles {
     return open.matches() ? new Segment(file, Long.parseLong(open.group(1)), -1, -1) : null;
   }
 
-  /** Returns the segment without entries that were never fsynced; null if it is damaged. */
+  /**  Returns the segment without entries that were never fsynced, or null if it is corrupt.
+ */
   private static @Nullable Segment repaired(Segment open, boolean isLast) throws IOException {
     LogScan scan = LogScan.of(Files.readAllBytes(open.file));
     if (scan.ending() == Ending.DAMAGED) {
@@ -201,23 +184,20 @@ final class LogFiles {
           .addKeyValue("position", scan.end())
           .log("removed log entries that a crash left unfinished");
     }
-    // This also removes the reserved space, which Ratis would read byte by byte.
+    // This also removes the preallocated space, which Ratis would read byte by byte.
     cut(open.file, scan.entries() == 0 ? 0 : scan.end());
     long last = open.first + scan.entries() - 1;
     if (isLast || scan.entries() == 0) {
       return new Segment(open.file, open.first, last, scan.lastTerm());
     }
-    // A later file exists, so this one was complete; only its new name was lost.
+    // A later segment exists, so this segment was complete; only its rename was lost.
     Path closed = open.file.resolveSibling("log_" + open.first + "-" + last);
     Files.move(open.file, closed);
     return new Segment(closed, open.first, last, scan.lastTerm());
   }
 
-  /**
-   * Truncates and fsyncs a file; Ratis itself deletes files without entries. The fsync is always
-   * needed: entries that a killed process wrote but did not fsync can still be read, and count from
-   * now on.
-   */
+  /**  Truncates and fsyncs a file; Ratis itself deletes files without entries. The fsync is always needed: entries that a killed process wrote but did not fsync can still be read, and are treated as durable from now on.
+ */
   private static void cut(Path file, int end) throws IOException {
     try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       channel.truncate(end);
@@ -225,7 +205,8 @@ final class LogFiles {
     }
   }
 
-  /** Deletes files before a gap: like those of the gap, their entries are in a snapshot. */
+  /**  Deletes the segments before a gap. A snapshot covers their entries and the gap itself.
+ */
   private static void dropBeforeGap(List<Segment> segments, long snapshotIndex) throws IOException {
     for (int i = segments.size() - 1; i > 0; i--) {
       long first = segments.get(i).first;

@@ -2,14 +2,12 @@ package org.raftbroker.raft.ratis;
 
 import java.util.concurrent.TimeUnit;
 
-/**
- * How far back backups have recently read a replica's log. A reader that is a few seconds behind
- * would otherwise lose its place at each snapshot. Any thread.
+/**  Tracks the lowest log index that backups have recently read. A reader that is a few seconds behind would otherwise lose its position at each snapshot. Thread-safe.
  */
 final class LogReaders {
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  // The lowest indexes of this period and of the one before. All guarded by "this".
+  // The lowest indexes read in the current and previous periods. All guarded by "this".
   private long current = Long.MAX_VALUE;
   private long previous = Long.MAX_VALUE;
   private long sinceNanos = System.nanoTime();
@@ -19,7 +17,8 @@ final class LogReaders {
     current = Math.min(current, index);
   }
 
-  /** Returns the first entry that a reader may still want; the highest number if there is none. */
+  /**  Returns the first entry that a reader may still need, or {@code Long.MAX_VALUE} if there is none.
+ */
   synchronized long firstNeeded() {
     advance();
     return Math.min(current, previous);

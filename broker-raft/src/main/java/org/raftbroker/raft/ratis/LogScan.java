@@ -11,22 +11,15 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The entries in one file of a replica's log, and how the file ends. Pure.
- *
- * <p>The file has 8 bytes of header; then for each entry its length as a varint, its bytes, and a
- * CRC32C of both; then zeros, because Ratis reserves space in advance. An fsync makes everything
- * before it durable, and nothing is acknowledged before its fsync. So entries after the last fsync
- * may be cut off, and after a power failure any of their sectors may be missing, in any order: "All
- * File Systems Are Not Created Equal" (Pillai et al., OSDI 2014) describes how. Anything else that
- * does not match its checksum is damage.
- *
+/**  The result of scanning a log segment: its entries and the state of its tail. Free of side effects. 
+ * <p>The file has an 8-byte header; then for each entry its length as a varint, its bytes, and a CRC32C of both; then zeros, because Ratis preallocates space. An fsync makes everything before it durable, and nothing is acknowledged before its fsync. So entries after the last fsync may be truncated, and after a power failure any of their sectors may be missing, in any order: "All File Systems Are Not Created Equal" (Pillai et al., OSDI 2014) describes how. Anything else that does not match its checksum is corruption.
  * @param entries number of complete entries at the beginning
- * @param lastTerm term of the last of them; 0 if there is none
- * @param end where they end, in bytes; if the ending is torn, what follows was never fsynced
+ * @param lastTerm term of the last complete entry; 0 if there is none
+ * @param end the byte offset at which the complete entries end; if the tail is torn, the remainder was never fsynced
  */
 record LogScan(int entries, long lastTerm, int end, Ending ending) {
-  /** How a file ends. */
+  /**  The state of a segment's tail.
+ */
   enum Ending {
     /** Nothing follows the last complete entry. */
     WHOLE,
@@ -36,7 +29,8 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     DAMAGED
   }
 
-  /** The smallest unit that a disk writes completely or not at all. */
+  /**  The unit that a disk writes atomically.
+ */
   private static final int SECTOR_BYTES = 512;
 
   private static final byte[] EMPTY_SECTOR = new byte[SECTOR_BYTES];
@@ -95,12 +89,8 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
     return Arrays.equals(file, from, to, EMPTY_SECTOR, 0, to - from);
   }
 
-  /**
-   * Returns whether a broken entry is the last one and lacks its end. A damaged length can make a
-   * complete entry look the same, but then its checksum is present, or complete entries follow. A
-   * flipped bit that clears the very last byte cannot be told from a missing end. {@link LogFiles}
-   * finds it if the store has applied the entry.
-   */
+  /**  Returns whether a broken entry is the last one and is truncated. A corrupt length can make a complete entry look the same, but then its checksum is present, or complete entries follow. A flipped bit that clears the very last byte cannot be distinguished from truncation. {@link LogFiles} detects that case if the store has applied the entry.
+ */
   private static boolean isCutOff(byte[] file, int at, @Nullable Frame frame, int written) {
     return (frame == null || frame.end > written)
         && !isWholeButForItsLength(file, at, written)
@@ -110,7 +100,8 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
   private static boolean hasWholeEntryBetween(byte[] file, int from, int to) {
     for (int at = from; at < to; at++) {
       Frame frame = Frame.at(file, at);
-      // An entry begins with its term, field 1. Checking that first avoids most checksums.
+      // An entry begins with its term, field 1. Checking that first avoids most checksum
+      // computations.
       if (frame != null
           && frame.end <= to + CHECKSUM_BYTES
           && frame.end <= file.length
@@ -123,7 +114,8 @@ record LogScan(int entries, long lastTerm, int end, Ending ending) {
   }
 
   private static boolean isWholeButForItsLength(byte[] file, int at, int written) {
-    // The checksum may end in zeros, so up to three bytes after the last written one.
+    // The checksum may end in zeros, so it can extend up to three bytes past the last non-zero
+    // byte.
     for (int end = written; end <= Math.min(written + CHECKSUM_BYTES - 1, file.length); end++) {
       for (int lengthBytes = 1; lengthBytes <= Frame.MAX_LENGTH_BYTES; lengthBytes++) {
         int length = end - CHECKSUM_BYTES - at - lengthBytes;

@@ -35,14 +35,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * Sends the log to one follower, and a snapshot if the log does not reach back far enough. It sends
- * one request at a time, each with all available entries, on a thread and a connection of its own.
- * Each entry costs two thread hand-offs: one to send it, and one to learn that it is written.
- *
- * <p>It reports the commit index to the follower soon: with the next entry, or after a moment
- * without one. So the follower's subscribers need not wait for a heartbeat. Ratis would write an
- * additional log entry after each commit for that, which costs every node a second fsync.
+/**  Replicates the log to one follower, or sends a snapshot if the required entries have been purged. It sends one request at a time, each with all available entries, on a dedicated thread and connection. Each entry costs two thread hand-offs: one to send it, and one to learn that it is written. 
+ * <p>It reports the commit index to the follower promptly, either with the next entry or separately after a short delay, so the follower's subscribers need not wait for a heartbeat. Ratis would write an additional log entry after each commit for that, which costs every node a second fsync.
  */
 final class LogSender extends LogAppenderBase {
   private static final Logger log = LoggerFactory.getLogger(LogSender.class);
@@ -52,7 +46,8 @@ final class LogSender extends LogAppenderBase {
   private static final long MIN_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long MAX_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /** Short, because a starting node accepts connections a moment after it has refused one. */
+  /**  Short, because a starting node accepts connections a moment after it has rejected one.
+ */
   private static final long RETRY_MILLIS = 100;
 
   private static final long BUSY_HEALTH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -64,7 +59,7 @@ final class LogSender extends LogAppenderBase {
   private volatile @Nullable RpcConnection connection;
   private volatile @Nullable Thread thread;
 
-  // Only the sender's own thread writes the following fields; others may read them a little late.
+  // Only the sender's own thread writes the following fields; others may see slightly stale values.
   private volatile long toldIndex;
   private volatile long patientUntilNanos = System.nanoTime();
   private long lastWrittenNanos = System.nanoTime();
@@ -115,14 +110,15 @@ final class LogSender extends LogAppenderBase {
     return stateMachine().replica.health;
   }
 
-  /** Asks the follower how it is, if that is due: often while entries fill its disk. */
+  /**  Polls the follower's health if a poll is due. Polls are more frequent while entries are filling its disk.
+ */
   private void askForHealth() throws IOException {
     long period = lastWrittenNanos - askedNanos > 0 ? BUSY_HEALTH_NANOS : IDLE_HEALTH_NANOS;
     if (System.nanoTime() - askedNanos < period) {
       return;
     }
     String follower = getFollowerId().toString();
-    // Not through call(): this answer does not prove that the follower's replica is running.
+    // Bypasses call(), because this response does not prove that the follower's replica is running.
     byte[] answer =
         connection()
             .call(RaftMethod.HEALTH.number, health().request(follower).toByteArray(), () -> {});
@@ -138,10 +134,8 @@ final class LogSender extends LogAppenderBase {
     return !isHeldBack && super.hasAppendEntries();
   }
 
-  /**
-   * Returns the snapshot for a follower that is held back, if it is news and fits on its disk
-   * twice. After a purge, it replaces a larger store there.
-   */
+  /**  Returns the snapshot to send to a follower whose replication is paused, provided that the snapshot is new to the follower and fits on its disk twice. After a purge, the snapshot replaces the follower's larger store.
+ */
   private @Nullable SnapshotInfo snapshotThatFits() {
     return stateMachine().getLatestSnapshot() instanceof VerifiedSnapshot latest
             && latest.getIndex() >= getFollower().getNextIndex()
@@ -174,13 +168,9 @@ final class LogSender extends LogAppenderBase {
     handle(reply, entries == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex());
   }
 
-  /**
-   * Returns the next entries for the follower, or a heartbeat; null if there are no entries, or if
-   * they were removed from the log meanwhile.
-   *
-   * <p>Replaces the method of Ratis, which never sends entries again after it could not read one. A
-   * snapshot may remove the file that is being read at any time.
-   */
+  /**  Returns the next entries for the follower, or a heartbeat, or null if there are no entries, or if they were removed from the log meanwhile. 
+ * <p>Overrides the Ratis implementation, which permanently stops sending entries after a failed read. A snapshot may remove the file that is being read at any time.
+ */
   @Override
   public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(long callId, boolean heartbeat)
       throws RaftLogIOException {
@@ -202,9 +192,8 @@ final class LogSender extends LogAppenderBase {
     return getLeaderState().newAppendEntriesRequestProto(follower, entries, previous, callId);
   }
 
-  /**
-   * Reads entries until a request is full, or half of the time until the next heartbeat is over.
-   */
+  /**  Reads entries until a request is full, or half of the time until the next heartbeat has elapsed.
+ */
   private List<LogEntryProto> read(long first) throws RaftLogIOException {
     long halfMillis = getHeartbeatWaitTimeMs() / 2;
     List<LogEntryProto> entries = new ArrayList<>();
@@ -250,7 +239,7 @@ final class LogSender extends LogAppenderBase {
   }
 
   private void install(SnapshotInfo snapshot) throws IOException {
-    connection(); // first, because the whole snapshot is read before it is sent
+    connection(); // connect first, because the whole snapshot is read before it is sent
     AtomicInteger sending = stateMachine().snapshotsBeingSent;
     sending.incrementAndGet();
     try {
@@ -319,10 +308,8 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /**
-   * Sets how long to wait for the next entry to report the commit index: twice the pause before the
-   * last one. Under load, the next entry comes soon.
-   */
+  /**  Sets how long to wait for another entry on which to piggyback the commit index: twice the gap before the previous entry. Under load, the next entry arrives soon.
+ */
   private void expectNextEntry(long pauseNanos) {
     long wanted = pauseNanos > MAX_PATIENCE_NANOS ? 0 : 2 * pauseNanos;
     lastWrittenNanos = System.nanoTime();
@@ -337,10 +324,11 @@ final class LogSender extends LogAppenderBase {
         && System.nanoTime() - patientUntilNanos >= 0;
   }
 
-  /** Waits until there is something to send. A wake-up before the wait begins counts as well. */
+  /**  Waits until there is something to send. A wake-up before the wait begins is not lost.
+ */
   private void rest() {
     while (isRunning() && !shouldSendAppendEntries()) {
-      // Read first: a commit wakes the sender only after its patience has ended.
+      // Read this first: a commit wakes the sender only after the piggyback delay has expired.
       long patience = patientUntilNanos - System.nanoTime();
       if (isReportDue()) {
         return;
@@ -350,7 +338,8 @@ final class LogSender extends LogAppenderBase {
     }
   }
 
-  /** Wakes the sender if there is something to send; Ratis mostly calls this without need. */
+  /**  Wakes the sender if there is something to send; most calls from Ratis are spurious.
+ */
   @Override
   public void notifyLogAppender() {
     if (shouldSendAppendEntries() || isReportDue()) {

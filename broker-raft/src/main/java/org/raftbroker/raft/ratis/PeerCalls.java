@@ -8,7 +8,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.raftbroker.raft.rpc.RpcConnection;
 import org.raftbroker.tls.NodeCredentials;
 
-/** Calls to the Raft ports of other nodes. Any thread; blocks. */
+/**  Calls to the Raft ports of other nodes. Thread-safe; blocks.
+ */
 record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
   RpcConnection connect(RaftPeerId id) throws IOException {
     RaftPeer peer = peers.get(id);
@@ -18,7 +19,8 @@ record PeerCalls(RaftPeers peers, NodeCredentials credentials) {
     return RpcConnection.open(id.toString(), peer.getAddress(), credentials);
   }
 
-  /** Calls a node over a new connection, for rare calls; a refusal is an {@link IOException}. */
+  /**  Calls a node over a new connection. Intended for infrequent calls. A rejection is thrown as an {@link IOException}.
+ */
   byte[] ask(RaftPeerId id, RaftMethod method, MessageLite request, long patienceMillis)
       throws IOException {
     long begin = System.nanoTime();

@@ -6,11 +6,12 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
-/** How far a replica has applied its log, for callers that wait for an entry. Any thread. */
+/**  Tracks a replica's applied index, and lets callers wait for an entry to be applied. Thread-safe.
+ */
 final class Progress {
   private final Executor answers;
 
-  // Written by the apply thread. Decreases when the replica starts again from nothing.
+  // Written by the apply thread. Decreases when the replica is rebuilt from scratch.
   private volatile long appliedIndex = -1;
 
   // Guarded by "this".

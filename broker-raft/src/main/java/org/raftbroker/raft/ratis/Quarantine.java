@@ -6,26 +6,29 @@ import java.nio.file.Path;
 import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A mark on disk that a replica is damaged, or new here, and how far its arrival has come. While
- * the mark exists, the replica must not take part with the data that it has: a voter that has
- * forgotten what it acknowledged could make the others lose it.
+/**  An on-disk marker that records that a replica is corrupt or new, and how far its rebuild has progressed. While the marker exists, the replica must not participate with its existing data, because a voter that has lost acknowledged entries could cause the others to lose them too.
  */
 record Quarantine(Path file) {
-  /** The steps of an arrival. A step is completed before its name is written. */
+  /**  The steps of a rebuild. Each step is completed before it is recorded.
+ */
   enum Step {
-    /** The files are as they were found; the others still count this replica as a voter. */
+    /**  The files are untouched, and the other replicas still count this replica as a voter.
+ */
     FOUND,
-    /** The others have agreed to continue without it. */
+    /**  The other replicas have removed this replica from the voters.
+ */
     LEFT,
-    /** It starts again empty, and votes only after the leader has brought it up to date. */
+    /**  The replica restarts empty, and votes only after the leader has brought it up to date.
+ */
     REJOINING
   }
 
-  /** The content of the mark; {@code isNew} if nothing was here that could have been damaged. */
+  /**  The marker's content. {@code isNew} is true for a new replica, which had no data that could be corrupt.
+ */
   record Mark(Step step, String why, boolean isNew) {}
 
-  /** Returns the mark; null if the replica is not quarantined. */
+  /**  Returns the marker, or null if the replica is not quarantined.
+ */
   @Nullable Mark mark() throws IOException {
     if (!Files.exists(file)) {
       return null;
@@ -53,12 +56,14 @@ record Quarantine(Path file) {
     Files.deleteIfExists(file);
   }
 
-  /** Returns where to move files that will be deleted. */
+  /**  Returns the directory for files that are awaiting deletion.
+ */
   Path rubbish() {
     return file.resolveSibling(file.getFileName() + ".rubbish");
   }
 
-  /** Returns where to keep the damaged files. */
+  /**  Returns the directory in which corrupt files are preserved.
+ */
   Path keptFiles() {
     return file.resolveSibling(file.getFileName() + ".files-" + System.currentTimeMillis());
   }

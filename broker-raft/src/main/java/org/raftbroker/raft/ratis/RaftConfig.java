@@ -6,31 +6,14 @@ import static org.raftbroker.config.ConfigSection.MIB;
 import java.time.Duration;
 import org.raftbroker.config.ConfigSection;
 
-/**
- * Elections, the log and its snapshots. YAML section {@code raft}; sizes and counts are for each
- * shard.
- *
- * @param electionTimeout a follower that hears nothing from the leader for at least this long
- *     starts an election; 200 ms to 1 m, default 700 ms. Must be longer than pauses of the JVM or
- *     of the machine. {@link RaftSettings} explains how long an election takes to begin
- * @param segmentBytes largest size of one file of the log; always 2 MiB. The newest two of each log
- *     are in memory; entries of larger files would live long enough to need full collections
- * @param logMemoryBytes heap for the newest files of the logs of all shards together; 16 MiB to 64
- *     GiB, default 96 MiB. With more than eight shards, this makes files smaller than {@code
- *     segmentBytes}
- * @param snapshotEveryBytes after this many bytes of log, the store is made durable as a snapshot,
- *     and the log before it is dropped; 1 MiB to 64 GiB, default 256 MiB. A restart replays at most
- *     this much
- * @param snapshotEveryEntries after this many entries, a snapshot is taken as well; always 200,000.
- *     A restart replays at most this many, however small they are. With many shards it is taken
- *     earlier, because what is remembered of the entries must fit into a quarter of {@code
- *     logMemoryBytes}
- * @param keepEntries most entries before a snapshot that stay in the log, so that a follower that
- *     is slightly behind need not be sent the whole store; always 2,000. They have at most a
- *     quarter of {@code snapshotEveryBytes}
- * @param catchUpBytesPerSecond most bytes a second that this node receives for replicas that arrive
- *     empty, all together; 8 MiB to 64 GiB, default 64 MiB. Leaves the rest of disk and network for
- *     publishing
+/**  Election, log and snapshot settings. YAML section {@code raft}; sizes and counts are per shard.
+ * @param electionTimeout the minimum time without contact from the leader before a follower starts an election; 200 ms to 1 m, default 700 ms. Must exceed JVM and machine pauses. {@link RaftSettings} explains how long an election takes to start
+ * @param segmentBytes maximum size of a log segment; fixed at 2 MiB. The newest two segments of each log are cached in memory; with larger segments, entries would live long enough to require full garbage collections
+ * @param logMemoryBytes heap budget for the cached segments of all shards; 16 MiB to 64 GiB, default 96 MiB. With more than eight shards, this makes segments smaller than {@code segmentBytes}
+ * @param snapshotEveryBytes the log growth after which the store is persisted as a snapshot and the preceding log is purged; 1 MiB to 64 GiB, default 256 MiB. A restart replays at most this much
+ * @param snapshotEveryEntries the number of entries that also triggers a snapshot; fixed at 200,000. A restart replays at most this many entries, however small they are. With many shards, snapshots are taken sooner, because the per-entry metadata must fit in a quarter of {@code logMemoryBytes}
+ * @param keepEntries maximum number of entries retained before a snapshot, so that a slightly lagging follower does not need the whole store; fixed at 2,000. Their size is limited to a quarter of {@code snapshotEveryBytes}
+ * @param catchUpBytesPerSecond maximum total rate at which this node receives data for learners; 8 MiB to 64 GiB, default 64 MiB. Leaves the remaining disk and network bandwidth for publishing
  */
 public record RaftConfig(
     Duration electionTimeout,
@@ -44,7 +27,8 @@ public record RaftConfig(
       new RaftConfig(
           Duration.ofMillis(700), 2 * MIB, 96L * MIB, 256L * MIB, 200_000, 2_000, 64L * MIB);
 
-  /** Returns this configuration with snapshots after at most so many bytes and entries. */
+  /**  Returns this configuration with the snapshot intervals capped at the given bytes and entries.
+ */
   RaftConfig within(long bytes, int entries) {
     return new RaftConfig(
         electionTimeout,

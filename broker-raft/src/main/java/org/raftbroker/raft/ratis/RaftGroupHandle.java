@@ -36,9 +36,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * A shard's Raft group in this node's Ratis server: the requests to Ratis, and what it knows of the
- * leader, voters and followers. Any thread.
+/**  A handle to a shard's Raft group in the local Ratis server. Issues requests to Ratis, and exposes its view of the leader, voters and followers. Thread-safe.
  */
 final class RaftGroupHandle {
   /** Within this time another replica becomes the leader, or the old leader resumes. */
@@ -47,7 +45,8 @@ final class RaftGroupHandle {
   /** Longer than an election takes with the default timeout. */
   private static final long ELECTION_MILLIS = 5_000;
 
-  /** Longer than a pause of a JVM, shorter than a user waits. */
+  /**  Longer than a JVM pause, but shorter than a user is willing to wait.
+ */
   private static final long IN_TOUCH_MILLIS = 5_000;
 
   private static final long POLL_NANOS = 5_000_000;
@@ -65,13 +64,15 @@ final class RaftGroupHandle {
     this.id = id(cluster, shard);
   }
 
-  /** Returns a group's id, which is the same on every node and never changes. */
+  /**  Returns a group's ID, which is the same on every node and never changes.
+ */
   static RaftGroupId id(String cluster, int shard) {
     return RaftGroupId.valueOf(
         UUID.nameUUIDFromBytes(("raftbroker/" + cluster + "/" + shard).getBytes(UTF_8)));
   }
 
-  /** Starts this node's part in the group; without voters, it learns them from the leader. */
+  /**  Starts the local member of the group. If no voters are given, it learns them from the leader.
+ */
   void add(List<RaftPeer> voters) throws IOException {
     RaftClientReply reply =
         server
@@ -85,7 +86,8 @@ final class RaftGroupHandle {
     started = true;
   }
 
-  /** Ends this node's part in the group, if it has one; keeps the files. */
+  /**  Stops the local member of the group, if any, and keeps its files.
+ */
   void remove() {
     started = false;
     if (exists()) {
@@ -97,7 +99,8 @@ final class RaftGroupHandle {
     }
   }
 
-  /** Returns whether the group accepts entries; it exists some time before that. */
+  /**  Returns whether the group accepts entries, which happens some time after it is created.
+ */
   boolean isStarted() {
     return started;
   }
@@ -117,7 +120,8 @@ final class RaftGroupHandle {
     return state.isClosingOrClosed() || state == LifeCycle.State.EXCEPTION;
   }
 
-  /** Returns null while the group is not running here. */
+  /**  Returns the Ratis division, or null if the group is not running on this node.
+ */
   RaftServer.@Nullable Division running() {
     RaftServer.Division division = division();
     return division != null && division.getInfo().getLifeCycleState().isRunning() ? division : null;
@@ -149,13 +153,15 @@ final class RaftGroupHandle {
     return leader == null ? null : leader.toString();
   }
 
-  /** Returns the last index that this node knows to be committed; -1 before the first. */
+  /**  Returns the commit index known to this node, or -1 before the first commit.
+ */
   long committedIndex() {
     RaftServer.Division division = running();
     return division == null ? -1 : division.getRaftLog().getLastCommittedIndex();
   }
 
-  /** Returns the voters, as far as this node knows, by rising id; empty without a replica here. */
+  /**  Returns the voters known to this node, sorted by ID, or an empty list if there is no local replica.
+ */
   List<String> voters() {
     RaftServer.Division division = division();
     return division == null
@@ -178,7 +184,7 @@ final class RaftGroupHandle {
             .setType(RaftClientRequest.writeRequestType())
             .build();
     try {
-      // Not through the server, which hands the entry to another thread and waits for it.
+      // Bypass the server, which hands the entry to another thread and waits for it.
       var division = (RaftClientAsynchronousProtocol) server.getDivision(id);
       return division.submitClientRequestAsync(request).thenApply(RaftGroupHandle::content);
     } catch (IOException | RuntimeException e) {
@@ -193,12 +199,10 @@ final class RaftGroupHandle {
     return reply.getMessage();
   }
 
-  /**
-   * Makes another replica the leader.
-   *
-   * @param toMemberId null for the follower that answered last
-   * @return the new leader's id; fails with {@link Reason#TRANSFER_FAILED}
-   */
+  /**  Transfers leadership to another replica.
+ * @param toMemberId null for the follower that responded most recently
+ * @return the new leader's ID; fails with {@link Reason#TRANSFER_FAILED}
+ */
   CompletableFuture<String> transferLeadership(@Nullable String toMemberId) {
     if (!leads()) {
       String leader = leaderId();
@@ -233,7 +237,8 @@ final class RaftGroupHandle {
     }
   }
 
-  /** Begins an election now, unless the log or the term has gone beyond this entry. */
+  /**  Starts an election immediately, unless the log or the term has advanced past the given entry.
+ */
   void campaign(TermIndex lastEntry) throws IOException {
     var unused =
         server.startLeaderElection(
@@ -255,17 +260,15 @@ final class RaftGroupHandle {
     return new BrokerException(Reason.TRANSFER_FAILED, why);
   }
 
-  /**
-   * Makes another replica the leader, even while voters change. Blocks for some seconds at most.
-   * The group's leader shows afterwards whether it worked.
-   */
+  /**  Gives up leadership, even during a membership change. Blocks for at most a few seconds. Check the group's leader afterwards to see whether it succeeded.
+ */
   void stepDown() throws IOException {
     if (handOver(liveliestFollower())) {
       return;
     }
-    // While voters change, Ratis accepts no successor. A request without one also cancels the
-    // change, but then this node usually wins the next election itself, because other followers
-    // notice later that the leader is gone.
+    // During a membership change, Ratis rejects transfers to a specific successor. A request
+    // without a successor also cancels the change, but then this node usually wins the next
+    // election itself, because other followers notice later that the leader is gone.
     if (handOver(null) && await(this::knowsLeader, ELECTION_MILLIS) && leads()) {
       handOver(liveliestFollower());
     }
@@ -303,7 +306,8 @@ final class RaftGroupHandle {
         .orElse(null);
   }
 
-  /** Returns whether a follower has answered recently; only the leader knows. */
+  /**  Returns whether a follower has responded recently; only the leader knows.
+ */
   boolean isInTouchWith(String memberId) {
     return followers().stream().anyMatch(f -> id(f).equals(memberId) && isInTouch(f));
   }
@@ -324,7 +328,8 @@ final class RaftGroupHandle {
             .orElse(Long.MAX_VALUE);
   }
 
-  /** Returns the largest {@link #lag} of these followers, if they answer; 0 without any. */
+  /**  Returns the largest {@link #lag} among the matching responsive followers, or 0 if there are none.
+ */
   long largestLag(Predicate<String> among) {
     return followers().stream()
         .filter(follower -> isInTouch(follower) && among.test(id(follower)))

@@ -2,23 +2,30 @@ package org.raftbroker.raft.ratis;
 
 import java.io.IOException;
 
-/** The requests between nodes on the Raft port. */
+/**  The RPC methods of the Raft port.
+ */
 enum RaftMethod {
-  /** Adds entries to a follower's log; without entries, a heartbeat. */
+  /**  Appends entries to a follower's log. An empty request is a heartbeat.
+ */
   APPEND(1),
-  /** Sends a piece of a snapshot. */
+  /**  Sends a snapshot chunk.
+ */
   INSTALL(2),
   VOTE(3),
-  /** Makes a follower a candidate at once, because the leader hands over. */
+  /**  Makes a follower start an election immediately, as part of a leadership transfer.
+ */
   TIMEOUT_NOW(4),
-  /** Asks for the voters of a group; only its leader answers. */
+  /**  Requests a group's voters. Only the leader responds.
+ */
   DESCRIBE(5),
   /** Changes the voters of a group. */
   CONFIGURE(6),
-  /** Asks a follower how it is. */
+  /**  Requests a follower's health report.
+ */
   HEALTH(8);
 
-  /** The number on the wire; the same in every version. */
+  /**  The wire identifier, which is stable across versions.
+ */
   final int number;
 
   RaftMethod(int number) {

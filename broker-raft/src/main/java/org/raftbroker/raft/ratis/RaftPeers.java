@@ -10,7 +10,8 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.raft.placement.ClusterMap;
 
-/** The members' Raft addresses: of the configuration, then of the cluster map. Any thread. */
+/**  The members' Raft addresses, initially from the configuration and later from the cluster map. Thread-safe.
+ */
 final class RaftPeers {
   private final Map<String, RaftPeer> peerById = new ConcurrentSkipListMap<>();
 
@@ -27,12 +28,14 @@ final class RaftPeers {
     peerById.put(id, RaftPeer.newBuilder().setId(id).setAddress(address).build());
   }
 
-  /** Adds members of groups that neither the configuration nor the map names. */
+  /**  Adds Raft group members that appear in neither the configuration nor the cluster map.
+ */
   void learnUnknown(Collection<RaftPeer> members) {
     members.forEach(member -> peerById.putIfAbsent(member.getId().toString(), member));
   }
 
-  /** Does the same for addresses by member id. */
+  /**  Adds unknown members, given their addresses by member ID.
+ */
   void learnUnknown(Map<String, String> addressById) {
     addressById.forEach(
         (id, address) -> {
@@ -46,7 +49,8 @@ final class RaftPeers {
     return peerById.get(id.toString());
   }
 
-  /** Returns the peers of those ids that are known, by rising id. */
+  /**  Returns the known peers with the given IDs, sorted by ID.
+ */
   List<RaftPeer> of(List<String> ids) {
     return all().stream().filter(peer -> ids.contains(peer.getId().toString())).toList();
   }

@@ -40,9 +40,7 @@ import org.raftbroker.proto.cluster.HealthReport;
 import org.raftbroker.proto.cluster.HealthRequest;
 import org.raftbroker.raft.rpc.RpcServer;
 
-/**
- * Answers requests of other nodes on the Raft port, and only those listed here: Ratis itself would
- * let other nodes write to a log, or remove it.
+/**  Handles peer requests on the Raft port. Only the methods listed here are exposed, because Ratis itself would let peers write to a log or remove it.
  */
 final class RaftRequestHandler implements RpcServer.Answers {
   private static final byte[] DONE = {};
@@ -55,15 +53,13 @@ final class RaftRequestHandler implements RpcServer.Answers {
   private final Function<HealthRequest, HealthReport> health;
   private final ClientId clientId = ClientId.randomId();
 
-  /**
-   * One lock for each running group. A request of an old leader must be written completely before
-   * one of the new leader is checked: if it were written later, it would overwrite entries that the
-   * new leader believes to be stored here. A snapshot makes the log forget what it is writing.
-   */
+  /**  One lock per running group. A request from an old leader must be written completely before a request from the new leader is checked: if it were written later, it would overwrite entries that the new leader believes to be stored here. Installing a snapshot makes the log lose track of its pending writes.
+ */
   private final Map<RaftServer.Division, Object> writes =
       Collections.synchronizedMap(new WeakHashMap<>());
 
-  /** Only groups that have {@code started} are given entries and snapshots. */
+  /**  Creates a handler that passes entries and snapshots only to groups that have {@code started}.
+ */
   RaftRequestHandler(
       RaftServer server,
       CatchUpPace pace,
@@ -95,7 +91,8 @@ final class RaftRequestHandler implements RpcServer.Answers {
     };
   }
 
-  /** Refuses a request in the name of another node. */
+  /**  Rejects a request that impersonates another node.
+ */
   private static void requireSender(String from, RaftRpcRequestProto header) throws IOException {
     String claimed = header.getRequestorId().toStringUtf8();
     if (!claimed.equals(from)) {
@@ -110,7 +107,7 @@ final class RaftRequestHandler implements RpcServer.Answers {
   }
 
   private MessageLite append(String from, byte[] bytes) throws IOException {
-    // The entries stay in memory as parts of the request, not as copies.
+    // The entries stay in memory as slices of the request, not as copies.
     CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
     in.enableAliasing(true);
     AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(in);
@@ -125,10 +122,8 @@ final class RaftRequestHandler implements RpcServer.Answers {
     }
   }
 
-  /**
-   * Refuses a request for a group that has not started. Ratis would log a stack trace for entries,
-   * and a snapshot would make the start fail.
-   */
+  /**  Rejects a request for a group that has not started. Ratis would log a stack trace for entries, and a snapshot would make the start fail.
+ */
   private RaftGroupId startedGroup(RaftRpcRequestProto header) throws IOException {
     RaftGroupId group = ProtoUtils.toRaftGroupId(header.getRaftGroupId());
     if (!started.test(group)) {
@@ -141,10 +136,8 @@ final class RaftRequestHandler implements RpcServer.Answers {
     return writes.computeIfAbsent(division, key -> new Object());
   }
 
-  /**
-   * Waits until entries are written. After a failure, and when it closes, the log does not answer
-   * for all of them. The leader would wait for ever, and send nothing to the restarted replica.
-   */
+  /**  Waits until entries are written. After a failure, and when it closes, the log does not complete all pending writes. The leader would wait forever, and send nothing to the restarted replica.
+ */
   private static MessageLite written(
       RaftServer.Division division, CompletableFuture<AppendEntriesReplyProto> reply)
       throws IOException {
@@ -176,7 +169,8 @@ final class RaftRequestHandler implements RpcServer.Answers {
     }
   }
 
-  /** Answers a request for a vote. The vote is recorded before the candidate learns of it. */
+  /**  Handles a vote request. The vote is recorded before the candidate learns of it.
+ */
   private MessageLite vote(String from, RequestVoteRequestProto request) throws IOException {
     requireSender(from, request.getServerRequest());
     RequestVoteReplyProto vote = server.requestVote(request);

@@ -14,20 +14,15 @@ import org.apache.ratis.server.RaftServerConfigKeys.Snapshot;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
 
-/**
- * Translates our configuration into Ratis properties. Several of Ratis' defaults would break the
- * broker's guarantees. So the settings that decide safety are set here, and checked again in the
- * properties with which the server really starts.
+/**  Translates our configuration into Ratis properties. Several of Ratis' defaults would break the broker's guarantees. So the safety-critical settings are set here, and checked again in the properties with which the server actually starts.
  */
 final class RaftSettings {
-  /**
-   * The largest log entry: the largest message or batch that any node's configuration allows, with
-   * its headers, names and framing. The same on every node, whatever its own limits are, because
-   * each must read what another one has proposed.
-   */
+  /**  Maximum log entry size: the largest message or batch that any node's configuration allows, with its headers, names and framing. The same on every node, regardless of its own limits, because every node must be able to read entries proposed by any other node.
+ */
   static final int MAX_ENTRY_BYTES = 9 << 20;
 
-  /** The largest request between nodes: entries, and what Ratis adds to them. */
+  /**  Maximum size of a request between nodes: the entries plus Ratis' overhead.
+ */
   static final int MAX_REQUEST_BYTES = 2 * MAX_ENTRY_BYTES;
 
   /** Bytes that Ratis adds to an entry in the log: a length and a checksum. */
@@ -35,23 +30,19 @@ final class RaftSettings {
 
   private static final int CLOSED_SEGMENTS_IN_MEMORY = 1;
 
-  /**
-   * Heap bytes for each byte on disk, for the smallest entries, which take some hundred bytes of
-   * objects each. A limit that counted only their size in the file let a node run out of memory.
-   */
+  /**  Heap bytes per byte on disk for the smallest entries, each of which needs a few hundred bytes of objects. A limit based only on file size caused a node to run out of memory.
+ */
   private static final int HEAP_BYTES_PER_FILE_BYTE = 3;
 
   /** Heap bytes that Ratis needs for each entry, even if its file is no longer in memory. */
   private static final int HEAP_BYTES_PER_ENTRY = 110;
 
-  /** Smaller files would be opened and closed all the time. */
+  /**  Smaller segments would roll over too often.
+ */
   private static final int MIN_SEGMENT_BYTES = 256 << 10;
 
-  /**
-   * Ratis extends a file by so many zeros, or by an entry if that is larger. An fsync within the
-   * zeros need not record a new size, which halves its time. But zeros that reach the disk before
-   * their entries are written twice, and delay the entry that they go with.
-   */
+  /**  Ratis preallocates this many zero bytes, or the size of an entry if that is larger. An fsync within preallocated space does not have to update the file size, which halves its latency. However, space whose zeros reach the disk before its entries is written twice, which delays the entry that triggered the preallocation.
+ */
   private static final int PREALLOCATED_BYTES = 64 << 10;
 
   private static final int SNAPSHOT_CHUNK_BYTES = 1 << 20;
@@ -66,7 +57,7 @@ final class RaftSettings {
     RaftServerConfigKeys.setStorageDir(properties, List.of(storage.toFile()));
 
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
-    Log.setLogMetadataEnabled(properties, false); // LogSender tells followers what is committed
+    Log.setLogMetadataEnabled(properties, false); // LogSender sends the commit index
 
     Log.setUseMemory(properties, false);
     Log.setUnsafeFlushEnabled(properties, false);
@@ -79,60 +70,55 @@ final class RaftSettings {
     int bufferBytes = MAX_ENTRY_BYTES + FRAME_BYTES;
     Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(bufferBytes));
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf(bufferBytes + FRAME_BYTES));
-    // RaftRequestHandler keeps requests in order; Ratis would change threads twice for each to do
-    // so.
+    // RaftRequestHandler keeps requests in order; Ratis would switch threads twice per request to
+    // do so.
     Log.setAppendEntriesComposeEnabled(properties, false);
     Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.valueOf(SNAPSHOT_CHUNK_BYTES));
     Log.setQueueByteLimit(properties, SizeInBytes.valueOf(2L * bufferBytes));
     Log.setPurgeGap(properties, 1);
 
-    // ShardMaintenance takes snapshots and drops the log; Ratis would stop applying and writing
+    // ShardMaintenance takes snapshots and purges the log; Ratis would stop applying and writing
     // meanwhile.
     Snapshot.setAutoTriggerEnabled(properties, false);
 
     Read.setOption(properties, Read.Option.LINEARIZABLE);
-    // With a lease, a leader answers reads without asking the others. For a moment after an
+    // With a lease, a leader serves reads without contacting a quorum. For a moment after an
     // election, so does the old leader, which does not know yet that it was replaced.
     Read.setLeaderLeaseEnabled(properties, false);
 
     // A follower checks at random intervals of one to two timeouts whether the leader was silent
     // for the whole interval. So it starts an election 1 to 4 timeouts after the leader's last
     // message. With two followers the median is 1.7 timeouts, and one election in ten takes more
-    // than 2.5. Less spread would be faster, but followers that start at the same moment would do
-    // so again.
+    // than 2.5. Less jitter would be faster, but followers that start elections simultaneously
+    // would collide again.
     TimeDuration timeout =
         TimeDuration.valueOf(config.electionTimeout().toMillis(), TimeUnit.MILLISECONDS);
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, timeout);
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, timeout.multiply(2));
-    // How long an arriving replica may make no progress. By default, this depends on the timeouts
-    // above.
+    // How long a learner may make no progress. By default, this depends on the timeouts above.
     RaftServerConfigKeys.setStagingTimeout(properties, timeout.multiply(9));
-    // A sender whose follower is silent for longer pauses between heartbeats. By default, it
-    // retries without a pause for a minute.
+    // A sender pauses between heartbeats once its follower has been unresponsive for this long. By
+    // default, it retries in a tight loop for a minute.
     RaftServerConfigKeys.Rpc.setSlownessTimeout(properties, timeout);
     // A node that was paused for minutes steps down and resumes; by default, it would close.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(3650, TimeUnit.DAYS));
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, timeout.multiply(2));
     RaftServerConfigKeys.LeaderElection.setPreVote(properties, true);
-    // Our own sessions make submissions apply once; to Ratis, every entry is a new request.
+    // Our own sessions deduplicate submissions; to Ratis, every entry is a new request.
     RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
     assertSafe(properties);
     return properties;
   }
 
-  /**
-   * Returns after how many entries a shard takes a snapshot, which lets Ratis forget them: the
-   * configured number, or fewer if the memory for them would exceed a quarter of the logs' memory.
-   */
+  /**  Returns the snapshot interval in entries. A snapshot lets Ratis release its per-entry memory, so the configured interval is reduced if that memory would exceed a quarter of the log memory budget.
+ */
   static int snapshotEveryEntries(RaftConfig config, int shards) {
     long share = config.logMemoryBytes() / 4 / HEAP_BYTES_PER_ENTRY / shards;
     return (int) Math.min(config.snapshotEveryEntries(), share);
   }
 
-  /**
-   * Sets the size of a log file at which all that are in memory fit into the budget, for the
-   * replicas that start from now on.
-   */
+  /**  Sets the segment size so that all cached segments fit in the memory budget. Applies to replicas that start afterwards.
+ */
   static void divideMemory(RaftProperties properties, RaftConfig config, int shards) {
     long share =
         config.logMemoryBytes()

@@ -27,20 +27,19 @@ import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.raftbroker.raft.rpc.RpcServer;
 
-/**
- * Connects Ratis to other nodes, and them to this one. For the log, each follower has its own
- * {@link LogSender}; all other calls are rare. Any thread; blocks.
+/**  The transport for inbound and outbound Ratis RPCs. For log replication, each follower has its own {@link LogSender}; all other calls are rare. Thread-safe; blocks.
  */
 final class RaftTransport implements RaftServerRpc {
-  /** How long to wait for a response; elections do not wait this long. */
+  /**  The response timeout. Elections time out sooner.
+ */
   private static final long PATIENCE_MILLIS = 5_000;
 
   private final Settings settings;
   private final RpcServer port;
 
-  /**
-   * @param answers creates the object that answers other nodes, for a Ratis server
-   */
+  /** 
+ * @param answers creates the request handler for a Ratis server
+ */
   record Settings(
       InetSocketAddress address, PeerCalls calls, Function<RaftServer, RpcServer.Answers> answers) {
     Parameters toParameters() {

@@ -48,10 +48,7 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * This node's replicas, in one Ratis server: those of the shards that the cluster map places here.
- * A replica that cannot start is out of service alone; the others continue.
- *
+/**  Hosts the replicas that the cluster map places on this node, in one Ratis server. A replica that cannot start is taken out of service without affecting the others. 
  * <p>Only the thread that owns the node may call {@link #start} and {@link #close}.
  */
 public final class RatisNode implements AutoCloseable {
@@ -78,13 +75,10 @@ public final class RatisNode implements AutoCloseable {
   private volatile ApplyListener listener = new ApplyListener() {};
   private volatile boolean closing;
 
-  /**
-   * The node's configuration.
-   *
-   * @param raftAddressById Raft addresses of the first members and of this node, as {@code
-   *     host:port}
-   * @param shards how many the cluster began with
-   */
+  /**  The node's configuration.
+ * @param raftAddressById Raft addresses of the initial members and of this node, as {@code host:port}
+ * @param shards the initial shard count
+ */
   public record Settings(
       String cluster,
       NodeCredentials credentials,
@@ -96,12 +90,11 @@ public final class RatisNode implements AutoCloseable {
       RaftConfig raft,
       GroupCommitConfig groupCommit) {}
 
-  /**
-   * @param clockMillis decides what has expired
-   * @param stampMillis the time of entries that this node proposes; throws while the time is
-   *     unknown
-   * @param archive where messages move to; null if they stay in the stores
-   */
+  /** 
+ * @param clockMillis the clock used for expiration
+ * @param stampMillis the timestamp for entries that this node proposes; throws while the time is unknown
+ * @param archive the archive, or null if messages stay in the stores
+ */
   public RatisNode(
       Settings settings,
       DataDirectory data,
@@ -179,10 +172,8 @@ public final class RatisNode implements AutoCloseable {
             scheduler);
   }
 
-  /**
-   * Returns the map by which replicas move; null if there is none. A node gets no replica until it
-   * knows its cluster's id, because it cannot refuse the nodes of other clusters before.
-   */
+  /**  Returns the map that drives replica moves, or null if there is none. A node gets no replica until it knows its cluster's ID, because it cannot reject the nodes of other clusters until then.
+ */
   private @Nullable ClusterMap mapToFollow() {
     ClusterMap map = wanted.get();
     String id = clusterId();
@@ -247,8 +238,8 @@ public final class RatisNode implements AutoCloseable {
                     group -> !closing && has(group, replica -> replica.group.isStarted()),
                     group -> replica(group).term,
                     this::health));
-    // Ratis starts every group that it finds on disk, and none if one of them fails. So it is given
-    // an empty directory here, and the groups are added one by one.
+    // Ratis starts every group that it finds on disk, and starts none if any of them fails. So it
+    // is given an empty directory here, and the groups are added one by one.
     RaftServerConfigKeys.setStorageDir(properties, List.of(data.raft().resolve("none").toFile()));
     RaftServer built =
         RaftServer.newBuilder()
@@ -273,7 +264,8 @@ public final class RatisNode implements AutoCloseable {
     List<RatisReplica> onDisk = List.copyOf(replicas);
     shards.watch(shard -> replicas.get(shard.number()).listen(listener));
     data.disk.start(timer);
-    // Before the server listens: Ratis fails a replica that receives entries while it starts.
+    // Start replicas before the server listens, because Ratis fails a replica that receives entries
+    // while it starts.
     onDisk.forEach(replica -> replica.start(listener));
     if (!isUndecided()) {
       splits.clearStaging();
@@ -292,15 +284,14 @@ public final class RatisNode implements AutoCloseable {
     return bootstrap.isUndecided();
   }
 
-  /** Returns the cluster's id; empty until {@link #bootstrap} or {@link #belongsTo} is called. */
+  /**  Returns the cluster's ID; empty until {@link #bootstrap} or {@link #belongsTo} is called.
+ */
   public String clusterId() {
     return bootstrap.clusterId();
   }
 
-  /**
-   * Records the id and the feature level of a map in which this node has registered. From then on,
-   * the node refuses other clusters, and older versions refuse the disk.
-   */
+  /**  Records the ID and the feature level of a map in which this node has registered. From then on, the node rejects other clusters, and older versions reject the disk.
+ */
   public void belongsTo(ClusterMap map) throws IOException {
     bootstrap.belongsTo(map.id(), map.levels().target());
   }
@@ -310,19 +301,17 @@ public final class RatisNode implements AutoCloseable {
     return replicas.stream().noneMatch(RatisReplica::isOnDisk);
   }
 
-  /** Returns the cluster's first disks; empty if this one was added later. */
+  /**  Returns the cluster's initial disks, or empty if this disk was added later.
+ */
   public SortedMap<String, String> firstDisks() {
     return bootstrap.firstDisks();
   }
 
-  /**
-   * Starts this node's first replicas, as one of the first members of a new cluster.
-   *
-   * @param firstDisks the disks of all first members, as they have agreed
-   * @param placements by shard, the same on all first members
-   * @param restorePoint the recovery plan by which the replicas were staged; empty if they start
-   *     empty
-   */
+  /**  Starts this node's initial replicas, as one of the initial members of a new cluster.
+ * @param firstDisks the disks of all initial members, as agreed among them
+ * @param placements by shard, the same on all initial members
+ * @param restorePoint the recovery plan by which the replicas were staged; empty if they start empty
+ */
   public void bootstrap(
       SortedMap<String, String> firstDisks,
       List<List<String>> placements,
@@ -330,7 +319,7 @@ public final class RatisNode implements AutoCloseable {
       ApplyListener listener)
       throws IOException {
     if (restorePoint.isEmpty()) {
-      splits.clearStaging(); // a restore may have been given up
+      splits.clearStaging(); // a restore may have been abandoned
     }
     SortedMap<Integer, List<String>> here = new TreeMap<>();
     for (int shard = 0; shard < placements.size(); shard++) {
@@ -346,10 +335,8 @@ public final class RatisNode implements AutoCloseable {
     splits.clearStaging();
   }
 
-  /**
-   * Returns the recovery plan with which the cluster began; empty if none, or if this disk came
-   * later.
-   */
+  /**  Returns the recovery plan from which the cluster was bootstrapped, or an empty string if there is none or this disk joined later.
+ */
   public String restorePoint() {
     return bootstrap.restorePoint();
   }
@@ -364,19 +351,17 @@ public final class RatisNode implements AutoCloseable {
     splits.clearStaging();
   }
 
-  /** Makes replicas move to where this map wants them. Any thread; does not block. */
+  /**  Starts reconciling the replicas with the given map. Thread-safe; does not block.
+ */
   public void follow(ClusterMap map) {
     peers.learn(map);
     wanted.set(map);
     shards.extendTo(map.placements().size());
   }
 
-  /**
-   * Returns the voters of a shard's group, if they are not changing: asks the group's leader, on
-   * any node. Any thread; blocks for some seconds at most.
-   *
-   * @return null if the voters are changing, or cannot be found out now
-   */
+  /**  Queries the local or remote leader for a shard's voters. Thread-safe; blocks for at most a few seconds.
+ * @return null if a membership change is in progress or the voters cannot be determined
+ */
   public @Nullable Set<String> settledVoters(int shard) {
     Voters.Known known = replicas.get(shard).voters.ask(null);
     return known == null || known.isChanging()
@@ -395,7 +380,8 @@ public final class RatisNode implements AutoCloseable {
     return Math.max(0, data.disk.freeBytes() - data.budget().reserveBytes());
   }
 
-  /** Returns how many bytes of messages that are also in the archive the disk should hold now. */
+  /**  Returns the current disk budget for local copies of archived messages, in bytes.
+ */
   public long localCopyBytes() {
     return data.budget().localCopyBytes(data.disk.freeBytes());
   }
@@ -431,7 +417,8 @@ public final class RatisNode implements AutoCloseable {
     }
   }
 
-  /** Accepts no more publishes, and waits for those in progress. */
+  /**  Stops accepting publishes, and waits for in-flight publishes.
+ */
   public void drain(Duration timeout) {
     try {
       CompletableFuture.allOf(

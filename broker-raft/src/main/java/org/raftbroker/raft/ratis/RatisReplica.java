@@ -28,9 +28,7 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * This node's replica of one shard, or the place for one: a Ratis group, its state machine and its
- * store. Any thread, but only one at a time may start, move or delete the replica.
+/**  The local replica of a shard, or a placeholder if there is none. Consists of a Ratis group, its state machine and its store. Thread-safe, except that only one thread at a time may start, move or delete the replica.
  */
 final class RatisReplica implements ReplicatedShard.Replica {
   private static final Logger logger = LoggerFactory.getLogger(RatisReplica.class);
@@ -60,7 +58,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
 
   private volatile @Nullable ShardStateMachine stateMachine;
 
-  // Not null while the replica is arriving and cannot be used yet.
+  // Non-null while the replica is a learner and cannot be used yet.
   private volatile Quarantine.@Nullable Mark arrival;
 
   RatisReplica(
@@ -103,7 +101,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return created;
   }
 
-  /** Sets who is told what a replica applies, once there is one. */
+  /**  Sets the apply listener to use once a replica exists.
+ */
   void listen(ApplyListener told) {
     this.listener = told;
   }
@@ -122,7 +121,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
           problem.report(String.valueOf(rebuilding()), null);
         }
       } else if (isOnDisk() || bootstrap.pending().contains(number)) {
-        // If the group's members have changed since, its log has the current ones.
+        // If the membership has changed since bootstrap, the log has the current members.
         startGroup(peers.of(bootstrap.firstVoters(number)));
         bootstrap.started(number);
         told.onReplicaChanged(number);
@@ -133,7 +132,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /** Replaces whatever is here by a {@link StagedReplica}. Can be repeated after a crash. */
+  /**  Replaces any existing data with a {@link StagedReplica}. Safe to retry after a crash.
+ */
   private void takeStaged() throws IOException {
     quarantine.lift();
     SnapshotDirectory.deleteTree(logDirectory());
@@ -151,17 +151,20 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return Files.exists(logDirectory()) || Files.exists(home.root());
   }
 
-  /** Returns whether this is one of the shard's first replicas, and has not started yet. */
+  /**  Returns whether this is one of the shard's initial replicas, and has not started yet.
+ */
   boolean isBootstrapping() {
     return bootstrap.pending().contains(number);
   }
 
-  /** Returns whether this node has a replica, even a damaged or arriving one. */
+  /**  Returns whether this node has a replica, including a corrupt replica or a learner.
+ */
   boolean isHere() {
     return arrival != null || problem.text() != null || group.exists();
   }
 
-  /** Returns whether the replica is arriving, and must be sent everything that the others have. */
+  /**  Returns whether the replica is a learner that needs a full copy of the data.
+ */
   boolean isArriving() {
     return arrival != null;
   }
@@ -171,7 +174,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return problem.text() != null || group.isClosed();
   }
 
-  /** Returns whether it is complete, and has yet to apply the split of a range. */
+  /**  Returns whether the replica is complete but has not yet applied the split of the given range.
+ */
   boolean isBefore(HashRange split) {
     RocksShardStore store = reader.store();
     return store != null
@@ -179,7 +183,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
         && store.reader().split().range().modulus() <= split.modulus();
   }
 
-  /** Begins to bring a new, empty replica to this node. */
+  /**  Starts adding a new, empty replica on this node.
+ */
   void arrive() throws IOException {
     Quarantine.Mark mark = new Quarantine.Mark(Quarantine.Step.FOUND, "it is new here", true);
     quarantine.set(mark);
@@ -187,7 +192,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     logger.atInfo().addKeyValue("shard", number).log("a new replica is arriving on this node");
   }
 
-  /** Ends the arrival: the replica is up to date and one of the voters. */
+  /**  Completes the catch-up, once the replica is up to date and has become a voter.
+ */
   void arrived() throws IOException {
     quarantine.lift();
     arrival = null;
@@ -201,9 +207,10 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /** Deletes the replica, which is not wanted here any more and has no vote. */
+  /**  Deletes a replica that is no longer placed on this node and is not a voter.
+ */
   void delete() throws IOException {
-    // The mark comes first: after a crash, remaining files are then not taken for a damaged one.
+    // Write the marker first, so that files left by a crash are not mistaken for a corrupt replica.
     Quarantine.Mark mark =
         new Quarantine.Mark(Quarantine.Step.REJOINING, "it is not wanted here", true);
     quarantine.set(mark);
@@ -217,7 +224,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     logger.atInfo().addKeyValue("shard", number).log("replica deleted; other nodes have the shard");
   }
 
-  /** Starts the group on the existing files, repaired after a crash. */
+  /**  Starts the group from the existing files, repairing them after a crash.
+ */
   private void startGroup(List<RaftPeer> voters) throws IOException {
     logFiles = new LogFiles(logDirectory()); // an earlier log may have been set aside
     if (Files.exists(logDirectory())) {
@@ -229,12 +237,12 @@ final class RatisReplica implements ReplicatedShard.Replica {
       throw new CorruptedFileException(
           logDirectory().toFile(), "the log is missing, but the store exists");
     }
-    // After a failed start, Ratis holds its lock until the process ends. The data directory's own
-    // lock keeps other processes away.
+    // After a failed start, Ratis holds its lock until the process exits. The data directory's own
+    // lock keeps other processes out.
     Files.deleteIfExists(logDirectory().resolve("in_use.lock"));
     group.add(voters);
     logger.atInfo().addKeyValue("shard", number).log("replica started");
-    // Ratis does not fsync the names of its files.
+    // Ratis does not fsync its directories.
     Durable.sync(logDirectory().resolve("current"));
     Durable.sync(logDirectory());
     Durable.sync(data.raft());
@@ -257,7 +265,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return data.raft().resolve(group.id.getUuid().toString());
   }
 
-  /** Takes the replica out of service, because its store was found damaged. Any thread. */
+  /**  Takes the replica out of service, because its store was found corrupt. Thread-safe.
+ */
   void damaged(StoreException damage) {
     outOfService("shard " + number + " is damaged", damage);
   }
@@ -267,7 +276,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return isIntact() ? stores.tables(home.current()) : List.of();
   }
 
-  /** Reads a table, and takes the replica out of service if it is damaged. */
+  /**  Verifies an SST file, and takes the replica out of service if it is corrupt.
+ */
   void verify(Path table) {
     try {
       stores.verify(table);
@@ -279,7 +289,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /** Takes the replica out of service after a failure that it cannot survive. Any thread. */
+  /**  Takes the replica out of service after a fatal error. Thread-safe.
+ */
   void outOfService(String what, Throwable cause) {
     problem.report(what, cause);
     tellWhetherItServes();
@@ -288,7 +299,7 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
     try {
       Quarantine.Mark mark = quarantine.mark();
-      // Data that an arriving replica was sent can be damaged, too; it then starts again.
+      // The data sent to a learner can also be corrupt, in which case the catch-up starts over.
       if (mark == null || mark.step() == Quarantine.Step.REJOINING) {
         boolean isNew = mark != null && mark.isNew();
         quarantine.set(
@@ -303,7 +314,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /** Returns whether this replica waits for {@link ReplicaRecovery}. */
+  /**  Returns whether this replica is waiting for {@link ReplicaRecovery}.
+ */
   boolean isQuarantined() throws IOException {
     return quarantine.mark() != null;
   }
@@ -348,7 +360,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     }
   }
 
-  /** Starts the replica again, after a failure that may have passed, such as a full disk. */
+  /**  Restarts the replica after a possibly transient failure, such as a full disk.
+ */
   void restart() {
     if (problem.text() == null) {
       logger
@@ -435,7 +448,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return impairment == null ? rebuilding() : "shard " + number + " " + impairment;
   }
 
-  /** Returns why the group lacks this replica's vote while it is being rebuilt; else null. */
+  /**  Returns why the replica is not voting if it is being rebuilt, or null otherwise.
+ */
   private @Nullable String rebuilding() {
     Quarantine.Mark mark = arrival;
     return mark == null || mark.isNew()
@@ -450,7 +464,8 @@ final class RatisReplica implements ReplicatedShard.Replica {
     return why == null && group.isClosed() ? "shard " + number + " was closed after an error" : why;
   }
 
-  /** Returns the index of the last entry in the store; -1 before the first. */
+  /**  Returns the index of the last entry in the store, or -1 if there is none.
+ */
   long appliedIndex() {
     ShardStateMachine machine = stateMachine;
     return machine == null ? -1 : machine.getLastAppliedTermIndex().getIndex();

@@ -16,10 +16,7 @@ import org.raftbroker.raft.health.Stall;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * How well a replica does, and what it has heard from the others: a leader from its followers, a
- * follower from its leader. Touches no disk and takes no lock of Ratis, because it must work while
- * the disk hangs. {@link Leadership} calls {@link #check}; any thread may call the rest.
+/**  Tracks a replica's health and the reports that it receives: a leader's from its followers, and a follower's from its leader. Never accesses the disk or takes a Ratis lock, because it must keep working when the disk hangs. {@link Leadership} calls {@link #check}; the other methods are thread-safe.
  */
 final class ReplicaHealth {
   private static final Logger log = LoggerFactory.getLogger(ReplicaHealth.class);
@@ -27,7 +24,8 @@ final class ReplicaHealth {
   /** A follower reports every second, unless it is stuck in a write. */
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** A disk is slow if each write takes this part of the time that counts as a stall. */
+  /**  A disk is slow if every write takes at least the stall threshold divided by this value.
+ */
   private static final long SLOW_PER_STALL = 16;
 
   private final String selfId;
@@ -36,7 +34,7 @@ final class ReplicaHealth {
   private final long stallLimitMillis;
   private final Map<String, Report> reportByFollower = new ConcurrentHashMap<>();
 
-  // Only touched by check.
+  // Accessed only by check().
   private final Stall writing = new Stall(Leadership.PERIOD_MILLIS);
   private final Stall applying = new Stall(Leadership.PERIOD_MILLIS);
 
@@ -46,10 +44,12 @@ final class ReplicaHealth {
   private volatile boolean givesWay;
   private volatile ShardHealth shard;
 
-  /** Set by {@link Leadership}: whether this replica asks to lead. */
+  /**  Set by {@link Leadership}: whether this replica is requesting leadership.
+ */
   volatile boolean wantsToLead;
 
-  /** Set by {@link Leadership}: whether this leader sends nothing, so that it is replaced. */
+  /**  Set by {@link Leadership}: whether this leader has suspended heartbeats and replication, so that it is replaced.
+ */
   volatile boolean isMuted;
 
   private record Report(Health health, long receivedNanos) {}
@@ -62,7 +62,8 @@ final class ReplicaHealth {
     this.shard = new ShardHealth(selfId, own(true), 0, Map.of(), 1);
   }
 
-  /** Observes the replica; call it once in each period. Returns the shard's health. */
+  /**  Observes the replica; must be called once per period. Returns the shard's health.
+ */
   ShardHealth check() {
     applying.observe(replica.isIntact() && replica.isApplying(), replica.appliedIndex());
     disk.report(writing);
@@ -145,7 +146,8 @@ final class ReplicaHealth {
     return stallMillis >= stallLimitMillis;
   }
 
-  /** Returns what the leader sends to ask a follower for its report. */
+  /**  Builds the leader's health request for a follower.
+ */
   HealthRequest request(String followerId) {
     return HealthRequest.newBuilder()
         .setShard(replica.number)
@@ -154,21 +156,22 @@ final class ReplicaHealth {
         .build();
   }
 
-  /** Answers the leader's request. */
+  /**  Responds to the leader's health request.
+ */
   HealthReport answer(HealthRequest request, boolean reachesLeader) {
     fromLeader = request;
     return own(reachesLeader).toProto();
   }
 
-  /** Records a follower's answer. */
+  /**  Records a follower's health report.
+ */
   void heard(String followerId, Health health) {
     reportByFollower.put(followerId, new Report(health, System.nanoTime()));
     update();
   }
 
-  /**
-   * Returns whether all voters have just reported that their disks have room. Only for a leader.
-   */
+  /**  Returns whether all voters have recently reported that their disks have room. Valid only on the leader.
+ */
   boolean isEveryVoterWell() {
     ShardHealth known = shard;
     return known.followers().size() + 1 == known.voters()
@@ -176,12 +179,14 @@ final class ReplicaHealth {
         && known.followers().values().stream().noneMatch(Health::isLow);
   }
 
-  /** Does what {@link ShardHealth#holdsBack} does. */
+  /**  See {@link ShardHealth#holdsBack}.
+ */
   boolean holdsBack(String followerId) {
     return shard.holdsBack(followerId);
   }
 
-  /** Does what {@link RatisReplica#diskFull} does. */
+  /**  Implements {@link RatisReplica#diskFull}.
+ */
   @Nullable BrokerException diskFull() {
     ShardHealth known = shard;
     // A small disk can fill between two checks.
@@ -192,12 +197,14 @@ final class ReplicaHealth {
     return own(true).isNearlyFull();
   }
 
-  /** Returns why the replica cannot keep up; null if it can. */
+  /**  Returns why the replica cannot keep up, or null if it can.
+ */
   @Nullable String impairment() {
     return impairment;
   }
 
-  /** Returns whether this follower gets no further, so that its node should read elsewhere. */
+  /**  Returns whether this follower is making no progress, so that its node should read from other replicas.
+ */
   boolean givesWay() {
     return givesWay;
   }

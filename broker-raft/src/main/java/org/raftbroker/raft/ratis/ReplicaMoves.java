@@ -15,26 +15,22 @@ import org.raftbroker.time.ProgressDeadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Moves this node's replica of one shard to where the cluster map wants it, in small steps. A
- * replica that is wanted here arrives. A leader removes the votes of unwanted replicas once all
- * wanted ones have arrived. An unwanted replica without a vote is deleted. Nothing is remembered
- * between steps: each follows from the map and from what the groups report, so interruptions do no
- * harm.
- *
- * <p>One thread calls {@link #reconcile}, which does not block. Steps run on threads of their own,
- * one at a time. A move that makes no progress fails the background task.
+/**  Reconciles the local replica of a shard with the cluster map, in small steps. A replica that is placed on this node is added and catches up. Once all desired replicas have caught up, the leader removes the surplus voters. A surplus replica that is no longer a voter is deleted. Each step is derived only from the map and the Raft groups' reported state, so interruptions are harmless. 
+ * <p>One thread calls {@link #reconcile}, which does not block. Steps run one at a time on separate threads. A move that makes no progress fails the background task.
  */
 final class ReplicaMoves {
   private static final Logger log = LoggerFactory.getLogger(ReplicaMoves.class);
 
-  /** A replica without a leader for this long, longer than elections take, checks its vote. */
+  /**  After this long without a leader, a replica checks whether it is still a voter. Longer than an election.
+ */
   private static final long LONELY_MILLIS = 10_000;
 
-  /** An up-to-date replica may lack so many entries: what a busy shard commits in a moment. */
+  /**  Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very quickly.
+ */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
-  /** A replica that is out of service is started again every so many steps. */
+  /**  The number of steps between attempts to restart an out-of-service replica.
+ */
   private static final int RECOVERY_STEPS = 5;
 
   private final RaftPeerId self;
@@ -47,13 +43,13 @@ final class ReplicaMoves {
   private final BackgroundTask task;
   private final AtomicBoolean isRunning = new AtomicBoolean();
 
-  // Only touched by the running step.
+  // Accessed only by the running step.
   private final ProgressDeadline deadline = new ProgressDeadline(System::nanoTime);
   private int stepsOutOfService;
 
-  /**
-   * @param wanted returns null while unknown: then only damaged replicas are rebuilt
-   */
+  /** 
+ * @param wanted supplies the desired state, or null while it is unknown, in which case only corrupt replicas are rebuilt
+ */
   ReplicaMoves(
       RaftPeerId self,
       RatisReplica replica,
@@ -127,8 +123,7 @@ final class ReplicaMoves {
       recover();
     } else if (map == null || isAboutToBeSplitOff() || replica.isBootstrapping()) {
       // A replica that is being bootstrapped will start soon. Treating it as a new, empty one would
-      // prevent that; if two of three nodes did so, no replica with a vote would be left for them
-      // to join.
+      // prevent that; if two of three nodes did so, no voter would be left for them to join.
       return;
     } else if (wantedHere && !replica.isHere()) {
       if (shard >= first.count() && !replica.splits.forgo(shard)) {
@@ -148,24 +143,23 @@ final class ReplicaMoves {
     }
   }
 
-  /** Returns whether this node's replica of the parent is behind, and will make this one. */
+  /**  Returns whether the local parent replica has yet to apply the split that will create this replica.
+ */
   private boolean isAboutToBeSplitOff() {
     return shard >= first.count()
         && replicas.get(first.parentOf(shard).number()).isBefore(first.parentOf(shard));
   }
 
-  /** Starts the replica again from time to time: its failure, such as a full disk, may be over. */
+  /**  Periodically restarts the replica, because its failure, such as a full disk, may have cleared.
+ */
   private void recover() throws IOException {
     if (++stepsOutOfService % RECOVERY_STEPS == 0 && !deleteIfItLostItsVote()) {
       replica.restart();
     }
   }
 
-  /**
-   * Deletes the replica if its vote was removed while its node was down. It does not learn of that
-   * by itself, because no leader sends it anything. If there should be a replica here, the next
-   * step brings a new one. Returns whether it was deleted.
-   */
+  /**  Deletes the replica if it was removed from the voters while its node was down. The replica would never find out otherwise, because no leader contacts it. If this node should have a replica, the next step adds a new one. Returns whether the replica was deleted.
+ */
   private boolean deleteIfItLostItsVote() throws IOException {
     Voters.Known known = replica.voters.ask(self);
     boolean lost = known != null && !known.isChanging() && !known.has(self);
@@ -175,14 +169,16 @@ final class ReplicaMoves {
     return lost;
   }
 
-  /** Removes the votes of unwanted replicas, once all wanted ones have arrived. */
+  /**  Removes the surplus voters once all desired replicas have caught up.
+ */
   private void removeUnwanted(ClusterMap map) throws IOException {
     List<String> now = replica.group.voters();
     List<String> placement = map.placement(shard);
     if (placement.isEmpty() || placement.containsAll(now) || !now.containsAll(placement)) {
       return;
     }
-    // If a wanted replica is silent, or lags, a removal would leave the shard on fewer disks.
+    // If a desired replica is unresponsive or lagging, a removal would leave the shard on fewer
+    // disks.
     if (!placement.stream()
         .allMatch(
             id ->
@@ -202,10 +198,8 @@ final class ReplicaMoves {
     }
   }
 
-  /**
-   * Hands leadership to another wanted replica while the preferred leader does not answer. If it
-   * does answer, it asks for leadership itself as soon as it can lead.
-   */
+  /**  Transfers leadership to another desired replica if the preferred leader is unresponsive. A responsive preferred leader requests leadership itself as soon as it is ready.
+ */
   private void handOver(List<String> placement) {
     if (placement.isEmpty()
         || !replica.group.voters().containsAll(placement)

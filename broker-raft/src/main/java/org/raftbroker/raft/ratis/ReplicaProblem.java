@@ -10,7 +10,8 @@ import org.raftbroker.storage.StoreException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Why a replica is out of service: the first problem, as later ones follow from it. Any thread. */
+/**  Records why a replica is out of service. Only the first problem is kept, because later problems are its consequences. Thread-safe.
+ */
 final class ReplicaProblem {
   private static final Logger log = LoggerFactory.getLogger(ReplicaProblem.class);
 
@@ -40,7 +41,8 @@ final class ReplicaProblem {
     text.set(null);
   }
 
-  /** Returns whether any of the causes says that a file differs from what was written. */
+  /**  Returns whether any exception in the cause chain indicates file corruption.
+ */
   static boolean isDamage(Throwable failure) {
     boolean whileReadingLog = false;
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
@@ -53,7 +55,7 @@ final class ReplicaProblem {
     }
     Throwable root = root(failure);
     // An inconsistent log can cause many kinds of failures. A disk that cannot be read now may be
-    // readable later, so that is not damage.
+    // readable later, so that is not corruption.
     return whileReadingLog
         && !(root instanceof FileSystemException)
         && !(root instanceof FileNotFoundException);

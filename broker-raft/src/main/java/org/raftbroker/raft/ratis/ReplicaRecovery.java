@@ -10,20 +10,14 @@ import org.raftbroker.raft.ratis.Quarantine.Step;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Brings a replica into its group without an operator: a new one, one whose disk was lost, or one
- * that was damaged. First, the other replicas agree to continue without its vote, if it has one.
- * Then its remaining files are set aside. It starts empty, and the leader sends it a snapshot and
- * the log after that before it counts as a voter. Each step can be repeated, so a crash in between
- * does no harm. If too few voters are left to agree, nothing happens, and an operator must decide
- * what to do.
- *
- * <p>One thread at a time; may block for half a minute.
+/**  Automatically adds a replica to its Raft group, whether the replica is new, lost its disk or is corrupt. First, the other replicas remove it from the voters, if necessary. Its remaining files are then set aside. It starts empty, and becomes a voter only after the leader has sent it a snapshot and the subsequent log. Each step is idempotent, so a crash between steps is harmless. If the remaining voters have no quorum, nothing happens, and an operator must intervene. 
+ * <p>Not thread-safe; may block for half a minute.
  */
 record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
   private static final Logger log = LoggerFactory.getLogger(ReplicaRecovery.class);
 
-  /** How long one attempt waits for the replica to apply the last entries before it counts. */
+  /**  How long one attempt waits for the replica to apply the last entries before it is considered caught up.
+ */
   private static final long CATCH_UP_MILLIS = 2_000;
 
   /** A voter that does not hear from an existing leader for this long has lost its sender. */
@@ -36,7 +30,7 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
       return;
     }
     if (replica.log.leads()) {
-      replica.group.stepDown(); // as leader it would send damaged data to others
+      replica.group.stepDown(); // as leader it would spread corrupt data
       return;
     }
     Voters.Known known = replica.voters.ask(self);
@@ -52,7 +46,8 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
       if (replica.group.running() != null
           && known.has(self)
           && known.voters().size() < placement.size()) {
-        // The store is damaged, but the log still counts. The missing replica must arrive first.
+        // The store is corrupt, but the log still counts towards the quorum. The missing replica
+        // must catch up first.
         return;
       }
       if (known.has(self)) {
@@ -97,17 +92,19 @@ record ReplicaRecovery(RatisReplica replica, RaftPeerId self) {
     if (known == null || !known.has(self)) {
       return;
     }
-    // Ratis adds a voter if no sender reports that it lags, so also if its sender has died.
+    // Ratis promotes a learner if no sender reports it as lagging, which is also the case if its
+    // sender has died.
     if (replica.awaitApplied(known.committedIndex(), CATCH_UP_MILLIS)) {
       replica.arrived();
       log.atInfo().addKeyValue("shard", replica.number).log("replica is up to date and votes");
     } else if (replica.log.leaderlessMillis() > FORGOTTEN_MILLIS) {
-      // Removing it and adding it again gives it a new sender.
+      // Removing and re-adding the replica gives it a new sender.
       reached(Step.FOUND, mark);
     }
   }
 
-  /** Removes the replica, which is not wanted any more. */
+  /**  Removes a replica that is no longer placed on this node.
+ */
   private void leave() throws IOException {
     Voters.@Nullable Known known = replica.voters.ask(self);
     if (known == null) {

@@ -23,10 +23,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Reads every table of this node's stores once a day, slowly, to find damage to rarely read
- * messages while other replicas can still repair it. Also compares the running checksum of each
- * subject with those of the other replicas. Runs on a thread of its own.
+/**  Reads every SST file of this node's stores once a day, at a throttled rate, to detect corruption in rarely read messages while other replicas can still repair it. Also compares the running checksum of each subject with those of the other replicas. Runs on a dedicated thread.
  */
 final class Scrub implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Scrub.class);
@@ -37,10 +34,12 @@ final class Scrub implements AutoCloseable {
   /** Enough to read 8 TB. */
   private static final Duration TIMEOUT = Duration.ofDays(7);
 
-  /** Delay after the start of a node, when its disk is busy. */
+  /**  The initial delay, because the disk is busy right after startup.
+ */
   private static final Duration FIRST_DELAY = Duration.ofHours(1);
 
-  /** A small part of what any disk can read; 1 TB takes 17 hours. */
+  /**  A small fraction of any disk's read throughput; 1 TB takes 17 hours.
+ */
   private static final long BYTES_PER_SECOND = 16 << 20;
 
   private static final int PAGE_SUBJECTS = 500;
@@ -137,10 +136,8 @@ final class Scrub implements AutoCloseable {
     return heads;
   }
 
-  /**
-   * Compares a subject's checksum with those of other replicas. Two that agree outvote this one; if
-   * only one other replica can be compared, it stays open which is right.
-   */
+  /**  Compares a subject's checksum across replicas. Two replicas that agree outvote this replica. With only one other comparable replica, it is impossible to tell which is correct.
+ */
   private static void compare(
       RatisReplica replica, KnownSubject known, List<Map<Subject, Head>> headsElsewhere) {
     Head own = known.state().head();
@@ -148,7 +145,7 @@ final class Scrub implements AutoCloseable {
     votes.put(own.checksum(), 1);
     for (Map<Subject, Head> heads : headsElsewhere) {
       Head other = heads.get(known.subject());
-      // A replica with another head cannot be compared now.
+      // A replica with a different head cannot be compared now.
       if (other != null && other.id() == own.id() && other.messageId() == own.messageId()) {
         votes.merge(other.checksum(), 1, Integer::sum);
       }

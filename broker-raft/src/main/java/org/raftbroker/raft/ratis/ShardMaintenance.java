@@ -24,10 +24,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Runs the regular work of shards: {@link Leadership}, {@link Removal}, {@link AgeLimit}, {@link
- * SplitUpkeep}, {@link LogCompaction} and {@link ReplicaMoves}. Each kind has a thread of its own,
- * so that one that waits for the disk or the log holds up no other.
+/**  Runs periodic shard maintenance: {@link Leadership}, {@link Removal}, {@link AgeLimit}, {@link SplitUpkeep}, {@link LogCompaction} and {@link ReplicaMoves}. Each task type has a dedicated thread, so that a task that is blocked on the disk or the log does not delay the others.
  */
 final class ShardMaintenance implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ShardMaintenance.class);
@@ -40,7 +37,8 @@ final class ShardMaintenance implements AutoCloseable {
   /** Timeout of the tasks that write or copy large files. */
   private static final Duration FILE_TIMEOUT = Duration.ofMinutes(30);
 
-  /** Shorter, because a snapshot keeps the files that a compaction has replaced. */
+  /**  Shorter, because a snapshot pins the files that a compaction has replaced.
+ */
   private static final long SNAPSHOT_PERIOD_MILLIS = 250;
 
   private static final int MAX_STEPS_AT_A_TIME = 4;
@@ -167,7 +165,8 @@ final class ShardMaintenance implements AutoCloseable {
     parts.moves.reconcile();
   }
 
-  /** Divides disk and memory for logs among the replicas that are here; other shards need none. */
+  /**  Divides the log's disk and memory budgets among the local replicas. Shards without a local replica need no budget.
+ */
   private void limitLog(Parts parts) throws IOException {
     int here = (int) Math.max(1, byShard.stream().filter(each -> each.replica.isHere()).count());
     RaftConfig share =
@@ -181,7 +180,8 @@ final class ShardMaintenance implements AutoCloseable {
     return parts.replica.removal.removeSome(parts.shard, shared.clockMillis().getAsLong());
   }
 
-  /** Lets the shards take steps in turn, until none of them is behind. */
+  /**  Runs steps round-robin across the shards until all have caught up.
+ */
   private void inTurns(List<BackgroundTask> tasks, Step step) {
     AtomicBoolean isBehind = new AtomicBoolean(true);
     while (isBehind.getAndSet(false)) {
@@ -194,10 +194,8 @@ final class ShardMaintenance implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns whether this node is the preferred leader: the one in the cluster map, or, before there
-   * is a map, one of the voters, which thus share the shards.
-   */
+  /**  Returns whether this node is the preferred leader according to the cluster map. Before a map exists, leadership is spread across the voters.
+ */
   private boolean isPreferred(RatisReplica replica) {
     ClusterMap map = wanted.get();
     List<String> placement = map == null ? List.of() : map.placement(replica.number);
@@ -209,10 +207,8 @@ final class ShardMaintenance implements AutoCloseable {
             .equals(shared.selfId());
   }
 
-  /**
-   * Returns when no step is in progress any more. While Ratis closes a replica, a step would take
-   * it for a failed one and remove it, although Ratis still applies entries to it.
-   */
+  /**  Waits for running steps to finish. Otherwise a step could mistake a replica that Ratis is closing for a failed replica, and remove it while Ratis is still applying entries.
+ */
   @Override
   public void close() {
     timers.forEach(Scheduler::close);

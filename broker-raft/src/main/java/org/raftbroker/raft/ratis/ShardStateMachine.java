@@ -43,34 +43,32 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Applies committed entries to a replica's store, one by one: decodes, decides ({@link Applier}),
- * writes, notifies. Any failure takes the replica out of service, because it could serve wrong data
- * afterwards.
- *
- * <p>Entries are applied on one thread, Ratis' updater for the group, which also loads snapshots.
- * Another thread takes them, because that takes longer the larger the store is.
+/**  Applies committed entries to a replica's store, one at a time: it decodes the entry, computes the changes ({@link Applier}), writes them and notifies the listener. Any failure takes the replica out of service, because it could serve wrong data afterwards. 
+ * <p>Entries are applied on one thread, Ratis' updater for the group, which also loads snapshots. Snapshots are taken on another thread, because their duration grows with the store size.
  */
 final class ShardStateMachine extends BaseStateMachine {
   private static final Logger log = LoggerFactory.getLogger(ShardStateMachine.class);
 
-  /** Log before the snapshot that a start keeps for lagging followers. Ratis reads all of it. */
+  /**  The amount of log before the snapshot that is kept at startup for lagging followers. Ratis reads all of it.
+ */
   private static final long KEPT_AT_START_BYTES = 64L << 20;
 
   final RatisReplica replica;
   private final ApplyListener listener;
   private volatile boolean stopped; // after a failure, or closed
-  private boolean hasOwnCommitSignal; // only touched on the apply thread
+  private boolean hasOwnCommitSignal; // confined to the apply thread
   private final SnapshotDirectory snapshots = new SnapshotDirectory(this::verifyBeforeSending);
 
   // Written on the apply thread, read by the thread that decides when to take a snapshot.
   final AtomicLong bytesSinceSnapshot = new AtomicLong();
   final AtomicLong entriesSinceSnapshot = new AtomicLong();
 
-  /** Whether an entry is in progress; its index counts as applied a moment before it ends. */
+  /**  Whether an entry is being applied. The applied index advances shortly before the work is finished.
+ */
   volatile boolean isApplying;
 
-  /** How many followers are being sent a snapshot, including the time to read it before. */
+  /**  The number of snapshot transfers in progress, including those still being read for verification.
+ */
   final AtomicInteger snapshotsBeingSent = new AtomicInteger();
 
   /** Held while a snapshot is made, so that neither the store nor the directory is replaced. */
@@ -100,8 +98,8 @@ final class ShardStateMachine extends BaseStateMachine {
     RocksShardStore store = newestStore();
     use(store);
     replica.logFiles.requireWhole(snapshotIndex(), store.appliedIndex());
-    // Ratis reads all entries since the snapshot, and keeps them in memory until it begins the next
-    // file of the log. A new snapshot limits them to those that the store had not written yet.
+    // Ratis reads all entries since the snapshot, and keeps them in memory until it rolls the log
+    // segment. A new snapshot limits them to those that the store had not written yet.
     if (store.appliedIndex() > snapshotIndex()) {
       publishSnapshot(store);
     }
@@ -109,7 +107,8 @@ final class ShardStateMachine extends BaseStateMachine {
     replica.logFiles.shorten(snapshotIndex(), KEPT_AT_START_BYTES);
     SnapshotInfo snapshot = snapshots.getLatestSnapshot();
     if (snapshot != null) {
-      // Ratis applies the entries after the snapshot again; those that the store has are skipped.
+      // Ratis replays the entries after the snapshot. Entries that are already in the store are
+      // skipped.
       setLastAppliedTermIndex(snapshot.getTermIndex());
     }
     replica.progress.reached(snapshotIndex());
@@ -180,10 +179,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return super.startTransaction(logEntry, role);
   }
 
-  /**
-   * Returns null once the replica is being removed. It still applies what is committed. If that
-   * failed, Ratis would try for ever.
-   */
+  /**  Returns the Ratis division, or null once the replica is being removed. Such a replica still applies committed entries, and Ratis would retry forever if that failed.
+ */
   private RaftServer.@Nullable Division division() {
     try {
       return getServer().join().getDivision(getGroupId());
@@ -194,7 +191,8 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Makes a change of members durable before the store has a later entry. */
+  /**  Makes a membership change durable before the store has a later entry.
+ */
   @Override
   public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto members) {
     try {
@@ -289,7 +287,8 @@ final class ShardStateMachine extends BaseStateMachine {
         EntryMask.show(logEntry.getStateMachineLogEntry().getLogData().toByteArray()));
   }
 
-  /** Verifies a snapshot before it is sent, so that damage does not spread to another disk. */
+  /**  Verifies a snapshot before it is sent, so that corruption does not spread to another disk.
+ */
   private void verifyBeforeSending(Path snapshot) throws IOException {
     try {
       verifyTables(snapshot);
@@ -320,9 +319,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return snapshot == null ? RaftLog.INVALID_LOG_INDEX : snapshot.getIndex();
   }
 
-  /**
-   * Takes a snapshot, even of the same entry as the last. Blocks; entries are applied meanwhile.
-   */
+  /**  Takes a snapshot, even at the same index as the previous snapshot. Blocks, but entries continue to be applied.
+ */
   void snapshot() throws IOException {
     synchronized (snapshotLock) {
       RocksShardStore store = replica.reader.store();
@@ -350,7 +348,8 @@ final class ShardStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Returns the size of the files that only the snapshots still have, but not the store. */
+  /**  Returns the size of the files that snapshots still reference but the store does not.
+ */
   long pinnedBytes() throws IOException {
     Set<Path> used = new HashSet<>();
     replica.tables().forEach(table -> used.add(table.getFileName()));
@@ -363,7 +362,8 @@ final class ShardStateMachine extends BaseStateMachine {
     return bytes;
   }
 
-  /** Does nothing while other replicas may still need the entry of a split. */
+  /**  Publishes a snapshot, unless other replicas may still need a split entry from the log.
+ */
   private void publishSnapshot(RocksShardStore store) throws IOException {
     if (!store.reader().split().isConfirmed()) {
       return;
@@ -371,7 +371,7 @@ final class ShardStateMachine extends BaseStateMachine {
     Path unfinished = snapshots.makeRoom();
     store.checkpoint(unfinished);
     if (!store.reader().split().isConfirmed()) {
-      SnapshotDirectory.deleteTree(unfinished); // it was split meanwhile
+      SnapshotDirectory.deleteTree(unfinished); // the shard was split meanwhile
       return;
     }
     RocksStores.LastEntry last = replica.stores.lastEntry(unfinished);
@@ -410,8 +410,8 @@ final class ShardStateMachine extends BaseStateMachine {
       setLastAppliedTermIndex(installed.getTermIndex());
       replica.progress.reached(installed.getIndex());
       listener.onSkippedAhead(replica.number);
-      // Last, because Ratis forgets to load another snapshot that arrives between this and its own
-      // change of state.
+      // Done last, because Ratis fails to load a further snapshot that arrives between this call
+      // and its own state transition.
       getLifeCycle().startAndTransition(() -> {}, IOException.class);
     } catch (IOException | RuntimeException e) {
       fail("the installed snapshot cannot be loaded", e);

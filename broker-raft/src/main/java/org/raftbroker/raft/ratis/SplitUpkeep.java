@@ -15,16 +15,15 @@ import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.ProgressDeadline;
 
-/**
- * A replica's regular work for splits. Before its turn, it writes its buffers to files, so that
- * little is left to write while publishes wait. As the leader, it lets the {@link Splitter} begin
- * once all voters can take part. One thread calls {@link #step}, which blocks.
+/**  Performs a replica's periodic work for splits. Before the shard is split, it flushes the write buffers, so that little remains to be flushed while publishes are waiting. On the leader, it starts the {@link Splitter} once all voters can participate. One thread calls {@link #step}, which blocks.
  */
 final class SplitUpkeep {
-  /** An up-to-date replica may lack so many entries: what a busy shard commits in a moment. */
+  /**  Maximum lag of a replica that counts as up to date. A busy shard commits this many entries very quickly.
+ */
   private static final long MAX_LAG_ENTRIES = 1_000;
 
-  /** Time for the followers to learn that their turn has come, and to write their buffers. */
+  /**  The time allowed for followers to learn about the upcoming split and flush their write buffers.
+ */
   private static final long NOTICE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private static final long ENTRY_SECONDS = 10;
@@ -39,7 +38,8 @@ final class SplitUpkeep {
     this.splitter = splitter;
   }
 
-  /** Takes the next step, and returns whether another one can follow at once. */
+  /**  Takes the next step, and returns whether another one can follow immediately.
+ */
   boolean step(@Nullable ClusterMap map)
       throws InterruptedException, ExecutionException, TimeoutException {
     RocksShardStore store = replica.reader.store();

@@ -18,13 +18,8 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Makes this node's replicas of new shards. Each replica of the parent copies its own store at the
- * entry that splits it, so the new shard has all its copies from the start, and nothing crosses the
- * network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links.
- *
- * <p>The new replica is durable before the parent's store has the entry. After a crash, the entry
- * is therefore applied again unless the new replica exists. Any thread.
+/**  Creates the local replicas of child shards. Each replica of the parent copies its own store at the split entry, so the new shard has all its replicas from the start, and nothing crosses the network (as CockroachDB and YugabyteDB split ranges). The copy consists of hard links. 
+ * <p>The new replica is durable before the parent's store has the entry. After a crash, the entry is therefore applied again unless the new replica exists. Thread-safe.
  */
 final class Splits {
   private static final Logger log = LoggerFactory.getLogger(Splits.class);
@@ -37,7 +32,7 @@ final class Splits {
   private final Executor campaigns;
   private final Node node;
 
-  // Guarded by this, which also keeps others away from the staging directory.
+  // Guarded by this, which also protects the staging directory.
   private boolean isClosed;
 
   /** The node's shards. */
@@ -56,22 +51,21 @@ final class Splits {
     this.campaigns = task -> RatisNode.daemon("campaign").newThread(task).start();
   }
 
-  /** Learns of the splits that gave a store its subjects. Call it before the store is read. */
+  /**  Registers the splits implied by a store's hash range. Must be called before the store is read.
+ */
   void learn(HashRange stored) {
     if (stored.modulus() > node.shards().layout().first()) {
       node.shards().extendTo(stored.number() % (stored.modulus() / 2) + stored.modulus() / 2 + 1);
     }
   }
 
-  /**
-   * Makes and starts the new replica, if this node should have it. Runs on the parent's apply
-   * thread, before its store has the entry.
-   */
+  /**  Creates and starts the new replica, if this node should have it. Runs on the parent's apply thread, before its store has the entry.
+ */
   void makeChild(RatisReplica parent, RocksShardStore store, Entry entry, SplitShard split) {
     long beganNanos = System.nanoTime();
     int child = split.range().child().number();
     try {
-      // An arriving replica may be on a new disk, whose predecessor has voted in the new shard.
+      // A learner may be on a new disk, whose predecessor has voted in the new shard.
       if (parent.isArriving() || !split.voters().containsKey(shared.selfId())) {
         var unused = data.bootstrap().claim(child, Map.of());
       } else if (stageAndStart(parent, store, entry, split) && parent.log.leads()) {
@@ -110,10 +104,8 @@ final class Splits {
     return !isClosed;
   }
 
-  /**
-   * Records that a shard's replica is not made from its parent, because it will arrive. Returns
-   * false if it has just been made.
-   */
+  /**  Records that a child replica will be copied from other nodes instead of cloned from its parent. Returns false if it has just been cloned.
+ */
   synchronized boolean forgo(int child) throws IOException {
     return data.bootstrap().claim(child, Map.of()) || !node.replica(child).isHere();
   }
@@ -146,14 +138,16 @@ final class Splits {
     }
   }
 
-  /** Deletes what restores and splits have left, unless a replica has yet to start from it. */
+  /**  Deletes the staging files left by restores and splits, unless a replica has yet to start from them.
+ */
   synchronized void clearStaging() throws IOException {
     if (data.bootstrap().pending().isEmpty()) {
       SnapshotDirectory.deleteTree(data.staging());
     }
   }
 
-  /** Starts no more replicas. */
+  /**  Prevents further replicas from starting.
+ */
   synchronized void close() {
     isClosed = true;
   }

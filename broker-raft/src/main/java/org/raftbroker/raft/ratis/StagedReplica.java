@@ -18,10 +18,7 @@ import org.raftbroker.storage.ShardView;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
-/**
- * The first replica of a shard, made of a copy of another store: its parent's, or that of an
- * earlier cluster. The result is a snapshot without a log, which takes the replica's place when
- * that first starts. The same input gives the same content on every node. One thread; blocks.
+/**  A shard's initial replica, built from a copy of its parent's store or of a previous cluster's store. The result is a snapshot without a log, which is moved into place when the replica first starts. The same input produces the same content on every node. Not thread-safe; blocks.
  */
 public final class StagedReplica implements AutoCloseable {
   private final Path result;
@@ -44,7 +41,8 @@ public final class StagedReplica implements AutoCloseable {
     this.store = stores.open(work.resolve("store"));
   }
 
-  /** Begins with a copy of a checkpoint, or of a closed store, on the data directory's disk. */
+  /**  Stages a replica from a copy of a checkpoint, or of a closed store, on the data directory's disk.
+ */
   static StagedReplica of(DataDirectory data, RocksStores stores, int shard, Path checkpoint)
       throws IOException {
     return new StagedReplica(data, stores, shard, copy -> stores.restore(checkpoint, copy));
@@ -54,7 +52,8 @@ public final class StagedReplica implements AutoCloseable {
     return new StagedReplica(data, stores, shard, directory -> {});
   }
 
-  /** Makes the new shard of an entry that splits a store, and is the next one for that store. */
+  /**  Stages the child shard of a split entry, which must be the store's next entry.
+ */
   static StagedReplica splitFrom(
       DataDirectory data, RocksStores stores, RocksShardStore parent, Entry entry)
       throws IOException {
@@ -74,7 +73,8 @@ public final class StagedReplica implements AutoCloseable {
     store.write(Applier.apply(store.view(), entry).changes());
   }
 
-  /** Applies a command that is in no log. The log time does not change. */
+  /**  Applies a command directly, bypassing the log. The log time does not change.
+ */
   public void apply(Command command) {
     apply(
         new Entry(
@@ -84,7 +84,8 @@ public final class StagedReplica implements AutoCloseable {
             List.of(new Submission(Submission.NO_ORIGIN, 0, command))));
   }
 
-  /** Writes what one of the recovery rules decides. */
+  /**  Writes the changes computed by a recovery rule.
+ */
   public void write(Function<RecoveryRules, Changes> rule) {
     store.write(rule.apply(new RecoveryRules(store.view(), term(), store.appliedIndex() + 1)));
   }
@@ -102,7 +103,8 @@ public final class StagedReplica implements AutoCloseable {
     return Math.max(1, store.appliedTerm());
   }
 
-  /** Completes the replica as it is. */
+  /**  Completes the replica by writing its current state as a snapshot.
+ */
   public void writeSnapshot() throws IOException {
     Path group = work.resolve("group");
     Path snapshots = Files.createDirectories(group.resolve("sm"));

@@ -20,10 +20,7 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Entry;
 import org.raftbroker.storage.rocksdb.RocksStores;
 
-/**
- * This node's first replicas in a new cluster, made of an earlier cluster's checkpoints and log. A
- * split in that log is repeated, so the new shard's replica is made where its parent's is. One
- * thread; blocks.
+/**  This node's initial replicas in a new cluster, built from a previous cluster's checkpoints and log. Splits in that log are replayed, so a child replica is created on the same node as its parent. Not thread-safe; blocks.
  */
 public final class StagedShards implements AutoCloseable {
   private final DataDirectory data;
@@ -31,7 +28,7 @@ public final class StagedShards implements AutoCloseable {
   private final Layout atCheckpoints;
   private final Map<Integer, StagedReplica> here = new TreeMap<>();
 
-  // Of all shards, including those of other nodes.
+  // The hash ranges of all shards, including shards on other nodes.
   private final Map<Integer, HashRange> ranges = new TreeMap<>();
   private final Set<Integer> atEnd = new HashSet<>();
   // The replicas that are not split off yet, each with the shard whose log it follows until then.
@@ -45,20 +42,17 @@ public final class StagedShards implements AutoCloseable {
         .forEach(shard -> ranges.put(shard, atCheckpoints.range(shard)));
   }
 
-  /**
-   * Begins a replica with a checkpoint, or a closed store, on the data directory's disk.
-   *
-   * @return the index of its last entry
-   */
+  /**  Stages a replica from a checkpoint, or a closed store, on the data directory's disk.
+ * @return the index of its last entry
+ */
   public long add(int shard, Path checkpoint) throws IOException {
     StagedReplica replica = StagedReplica.of(data, stores, shard, checkpoint);
     here.put(shard, replica);
     return replica.store.appliedIndex();
   }
 
-  /**
-   * Begins a replica with its own shard's checkpoint, or with an ancestor's from before a split.
-   */
+  /**  Stages a replica from its own shard's checkpoint, or from an ancestor's checkpoint taken before a split.
+ */
   public void addFrom(int ancestor, int shard, Path checkpoint) throws IOException {
     add(shard, checkpoint);
     if (ancestor != shard) {
@@ -97,7 +91,8 @@ public final class StagedShards implements AutoCloseable {
         encoded.term(), encoded.index(), encoded.content().asReadOnlyByteBuffer());
   }
 
-  /** Begins a replica with an empty store. */
+  /**  Stages a replica with an empty store.
+ */
   public StagedReplica addEmpty(int shard) throws IOException {
     StagedReplica replica = StagedReplica.empty(data, stores, shard);
     here.put(shard, replica);
@@ -109,13 +104,11 @@ public final class StagedShards implements AutoCloseable {
     return Files.createDirectories(data.staging().resolve(name));
   }
 
-  /**
-   * Takes the next entry of any shard, unless it or an earlier one of that shard is later than
-   * {@code untilMillis}.
-   */
+  /**  Applies a shard's next entry, unless that entry or an earlier entry of the shard is later than {@code untilMillis}.
+ */
   public void apply(int shard, EncodedEntry encoded, long untilMillis) throws IOException {
-    HashRange range = ranges.get(shard); // none if its split is too late
-    // The time first: a later entry may have a feature level that this program cannot decode.
+    HashRange range = ranges.get(shard); // null if its split is after the cutoff
+    // Check the time first: a later entry may have a feature level that this binary cannot decode.
     if (range == null || atEnd.contains(shard) || timeMillis(encoded) > untilMillis) {
       atEnd.add(shard);
       return;

@@ -6,9 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * The directory of a replica's stores: 1, 2, 3, …, of which the last one is current. A snapshot
- * becomes the next one while readers still use the previous one.
+/**  The directory of a replica's stores, which are numbered 1, 2, 3, …; the highest is current. A snapshot is installed as the next store while readers are still using the previous store.
  */
 record StoreHome(Path root) {
   /** Returns the path of the current store, which may not exist yet. */

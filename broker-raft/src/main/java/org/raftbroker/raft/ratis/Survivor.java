@@ -34,11 +34,9 @@ public record Survivor(Path root, String cluster, int firstShards) {
   /** A membership change that is not applied yet is within this many segments of the log's end. */
   private static final int SCANNED_SEGMENTS = 2;
 
-  /**
-   * Describes the complete replicas on the disk.
-   *
-   * @throws IOException if the disk cannot be read, or this program is too old for it
-   */
+  /**  Describes the complete replicas on the disk.
+ * @throws IOException if the disk cannot be read, or this binary is too old for it
+ */
   public DiskReport.Builder inspect() throws IOException {
     BootstrapRecord bootstrap = bootstrap();
     DiskReport.Builder report =
@@ -92,19 +90,22 @@ public record Survivor(Path root, String cluster, int firstShards) {
     }
   }
 
-  /** Returns the plan that gave the disk its cluster ID, as text; empty if there is none. */
+  /**  Returns the plan that gave the disk its cluster ID, as text, or empty if there is none.
+ */
   public String appliedPlan() throws IOException {
     return bootstrap().restorePoint();
   }
 
-  /** Asks the next start, within {@link #REQUEST_LIFE}, to apply a plan. */
+  /**  Requests that a plan be applied at the next startup, if that happens within {@link #REQUEST_LIFE}.
+ */
   public void request(String plan) throws IOException {
     Properties request = new Properties();
     request.setProperty(PLAN, plan);
     Durable.write(requestFile(), request, "The next start applies this recovery plan.");
   }
 
-  /** Returns the requested plan, as text; empty if there is none, or if it has expired. */
+  /**  Returns the requested plan, as text, or empty if there is none, or if it has expired.
+ */
   public String requestedPlan() throws IOException {
     if (!Files.exists(requestFile())) {
       return "";
@@ -148,7 +149,7 @@ public record Survivor(Path root, String cluster, int firstShards) {
             && stores.lastEntry(store).index() >= SnapshotDirectory.latestIndex(snapshots);
     Path base = isStoreNewer ? store : SnapshotDirectory.latestIn(snapshots);
     long next = staged.add(shard, base) + 1;
-    // Also entries that this node did not know to be committed: they may have been acknowledged.
+    // Include entries that this node did not know to be committed: they may have been acknowledged.
     for (LogFiles.Segment segment : new LogFiles(logOf(shard)).segments()) {
       boolean isApplied = 0 <= segment.last() && segment.last() < next;
       byte[] content = isApplied ? new byte[0] : Files.readAllBytes(segment.file());

@@ -1,7 +1,4 @@
-/**
- * Shards as Ratis groups: the log, the state machine that applies it, snapshots, and the settings
- * that decide safety. The only package that imports Ratis; {@code docs/design/ratis.md} lists what
- * it overrides.
+/**  Implements shards as Ratis groups: the log, the state machine that applies it, snapshots, and the safety-critical settings. The only package that imports Ratis; {@code docs/design/ratis.md} lists what it overrides.
  */
 @NullMarked
 package org.raftbroker.raft.ratis;

@@ -18,9 +18,7 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Accepts only connections whose other end has proved that it belongs to the cluster. Proofs run in
- * parallel. With too many unfinished proofs, the oldest connection is closed. Any thread.
+/**  Accepts only connections from peers that have authenticated as cluster members. Handshakes run in parallel. If too many handshakes are pending, the oldest connection is closed. Thread-safe.
  */
 public final class AuthenticatedServerSocket extends ServerSocket {
   private static final Logger log = LoggerFactory.getLogger(AuthenticatedServerSocket.class);
@@ -36,7 +34,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
   // Guarded by itself; oldest first.
   private final Deque<Socket> unproven = new ArrayDeque<>();
 
-  // Only touched under the lock of "unproven".
+  // Guarded by "unproven".
   private long nextWarningNanos = System.nanoTime();
 
   public AuthenticatedServerSocket(NodeCredentials credentials) throws IOException {
@@ -85,7 +83,8 @@ public final class AuthenticatedServerSocket extends ServerSocket {
     }
   }
 
-  /** Logs at most one line a minute, because the other end may retry without pause. */
+  /**  Logs at most one line per minute, because the peer may retry in a tight loop.
+ */
   private void warn(SocketAddress from, IOException why) {
     synchronized (unproven) {
       long now = System.nanoTime();
@@ -109,7 +108,7 @@ public final class AuthenticatedServerSocket extends ServerSocket {
         return socket;
       }
       RpcConnection.close(socket);
-      proven.add(socket); // for other threads that wait
+      proven.add(socket); // wakes other waiting threads
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -120,14 +119,15 @@ public final class AuthenticatedServerSocket extends ServerSocket {
   public void close() throws IOException {
     super.close();
     closeWaiting();
-    // The threads end by themselves; one of them may have accepted a connection just now.
+    // The threads exit on their own; one of them may have accepted a connection just now.
   }
 
-  /** Closes the connections that nobody will accept any more, so that the other ends notice. */
+  /**  Closes the connections that will never be accepted, so that their peers notice.
+ */
   private void closeWaiting() {
     List<Socket> waiting = new ArrayList<>();
     proven.drainTo(waiting);
     waiting.forEach(RpcConnection::close);
-    proven.add(new AuthenticatedSocket(credentials)); // wakes a thread that waits for one
+    proven.add(new AuthenticatedSocket(credentials)); // wakes a thread blocked in accept
   }
 }

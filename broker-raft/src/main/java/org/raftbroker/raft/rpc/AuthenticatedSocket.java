@@ -18,25 +18,23 @@ import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 import org.raftbroker.tls.PeerIdentity;
 
-/**
- * A connection to another node of the cluster. Both ends first send their names and cluster ids. If
- * the cluster has certificates, the connection uses TLS 1.3, and each name must be that of the
- * certificate.
- *
- * <p>Unlike an {@link SSLSocket}, it closes without waiting for a thread that writes.
+/**  A connection to another node of the cluster. Both ends first send their names and cluster IDs. If the cluster has certificates, the connection uses TLS 1.3, and each name must match its certificate. 
+ * <p>Unlike an {@link SSLSocket}, it closes without waiting for a writing thread.
  */
 public final class AuthenticatedSocket extends Socket {
-  /** The longest wait for each step. The first handshake of a starting process is slow. */
+  /**  The timeout for each handshake step. The first handshake of a starting process is slow.
+ */
   private static final int PROOF_MILLIS = 2_000;
 
-  /** Without a buffer, TLS needs two system calls for each record. */
+  /**  Without a buffer, TLS needs two system calls per record.
+ */
   private static final int BUFFER_BYTES = 32 << 10;
 
   private static final int MAX_NAME_BYTES = 255;
 
   private final NodeCredentials own;
 
-  // Set by the proof, before other threads use the socket.
+  // Set during the handshake, before other threads use the socket.
   private @Nullable InputStream in;
   private @Nullable OutputStream out;
   private String peerId = "";
@@ -46,7 +44,8 @@ public final class AuthenticatedSocket extends Socket {
     this.own = own;
   }
 
-  /** Returns the id of the node at the other end. */
+  /**  Returns the ID of the node at the other end.
+ */
   String peerId() {
     return peerId;
   }
@@ -57,7 +56,8 @@ public final class AuthenticatedSocket extends Socket {
     prove(true);
   }
 
-  /** Fails if the other end is not a node of this cluster, or refuses this one. */
+  /**  Performs the handshake. Fails if the peer is not a node of this cluster, or if it rejects this node.
+ */
   void prove(boolean isClient) throws IOException {
     int timeoutBefore = getSoTimeout();
     setSoTimeout(PROOF_MILLIS);
@@ -79,22 +79,22 @@ public final class AuthenticatedSocket extends Socket {
     peerClusterId = readName();
     own.sightings().record(peerId, peerClusterId);
     if (!isClient) {
-      introduce(); // before a refusal, so that the other end can explain it, too
+      introduce(); // sent before rejecting, so that the peer can also report the reason
     }
     requireSameCluster();
     setSoTimeout(timeoutBefore);
   }
 
-  /** Fails if the other end has another cluster id. This node may learn its own after the proof. */
+  /**  Fails if the peer has a different cluster ID. This node may learn its own cluster ID only after the handshake.
+ */
   void requireSameCluster() throws IOException {
     if (own.isForeign(peerClusterId)) {
       throw new IOException(own.whyForeign(peerId, peerClusterId));
     }
   }
 
-  /**
-   * Refuses other protocols by their first bytes, so that a client at the wrong port need not wait.
-   */
+  /**  Rejects other protocols by their first bytes, so that a client at the wrong port need not wait.
+ */
   private String readName() throws IOException {
     int length = new DataInputStream(getInputStream()).readUnsignedShort();
     if (length > MAX_NAME_BYTES) {
@@ -113,7 +113,7 @@ public final class AuthenticatedSocket extends Socket {
 
   private PeerIdentity encrypt(NodeCertificates certificates, boolean isClient) throws IOException {
     in = new BufferedInputStream(super.getInputStream(), BUFFER_BYTES);
-    // It keeps the streams that this socket has now.
+    // The TLS socket captures this socket's current streams.
     SSLSocket tls =
         (SSLSocket)
             certificates

@@ -15,9 +15,7 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * A connection to another node's {@link RpcServer}. One thread makes one call at a time. Any thread
- * may close the connection, which ends the current call.
+/**  A connection to another node's {@link RpcServer}. One thread makes one call at a time. Any thread may close the connection, which aborts the current call.
  */
 public final class RpcConnection implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RpcConnection.class);
@@ -25,10 +23,12 @@ public final class RpcConnection implements AutoCloseable {
   static final int BUFFER_BYTES = 16 << 10;
   private static final int CONNECT_MILLIS = 2_000;
 
-  /** A node that is still working on an answer reports this several times within this time. */
+  /**  A node that is still processing a request sends several keepalives within this timeout.
+ */
   private static final int MAX_SILENCE_MILLIS = 4 * RpcServer.KEEPALIVE_MILLIS;
 
-  /** A request has at most some megabytes. */
+  /**  A request is at most a few megabytes.
+ */
   private static final int MAX_WRITE_SECONDS = 30;
 
   private final Socket socket;
@@ -42,12 +42,10 @@ public final class RpcConnection implements AutoCloseable {
         new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES));
   }
 
-  /**
-   * Connects to another node.
-   *
-   * @param address {@code host:port}; a name is resolved again each time
-   * @throws IOException if the node with this id does not listen there, or refuses this one
-   */
+  /**  Connects to another node.
+ * @param address {@code host:port}; host names are resolved on every call
+ * @throws IOException if the node with this ID does not listen there, or rejects this node
+ */
   public static RpcConnection open(String id, String address, NodeCredentials credentials)
       throws IOException {
     int colon = address.lastIndexOf(':');
@@ -69,15 +67,11 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
-  /**
-   * Calls the other node and waits for its answer, as long as the node reports that it is working
-   * on it.
-   *
-   * @param onSign called whenever the other node reports that it is still working
-   * @throws RefusedException if the other node refuses; the connection stays usable
-   * @throws IOException if the connection failed, was silent for two seconds, or did not take the
-   *     request within half a minute; it is closed
-   */
+  /**  Calls the peer and waits for its response for as long as it sends keepalives.
+ * @param onSign called for each keepalive
+ * @throws RefusedException if the peer rejects the call; the connection remains usable
+ * @throws IOException if the connection failed, was silent for two seconds, or did not accept the request within 30 seconds; the connection is then closed
+ */
   public byte[] call(int method, byte[] request, Runnable onSign) throws IOException {
     try {
       write(method, request);
@@ -102,11 +96,12 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
-  /** Closes the connection if the other node does not take a large request in time. */
+  /**  Writes a request. Closes the connection if writing a large request times out.
+ */
   private void write(int method, byte[] request) throws IOException {
     CompletableFuture<@Nullable Void> written = new CompletableFuture<>();
     if (request.length > BUFFER_BYTES) {
-      // Sockets have no time limit for writing; TCP itself gives up after a quarter of an hour.
+      // Sockets have no write timeout, and TCP itself gives up only after 15 minutes.
       var unused =
           written
               .orTimeout(MAX_WRITE_SECONDS, TimeUnit.SECONDS)
@@ -140,7 +135,8 @@ public final class RpcConnection implements AutoCloseable {
     }
   }
 
-  /** A refusal, with the text that the other node sent. */
+  /**  Indicates that the peer rejected a call, and carries its error message.
+ */
   public static final class RefusedException extends IOException {
     private static final long serialVersionUID = 1L;
 

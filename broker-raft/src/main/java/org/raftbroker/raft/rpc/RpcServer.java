@@ -22,9 +22,7 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Answers calls of other nodes, with one thread for each connection. While an answer takes long, it
- * sends a keepalive every half second, so that the caller can tell a slow disk from a dead node.
+/**  Serves peer RPCs, with one thread per connection. During a slow call, it sends a keepalive every half second, so that the caller can tell a slow disk from a dead node.
  */
 public final class RpcServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
@@ -46,16 +44,16 @@ public final class RpcServer implements AutoCloseable {
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private volatile @Nullable ServerSocket socket;
 
-  /** Computes the answers. Many threads call it at the same time; it may block. */
+  /**  Handles requests. Called concurrently from many threads; may block.
+ */
   public interface Answers {
-    /**
-     * Answers a call of the node {@code from}, or refuses it with an {@link IOException}; the
-     * caller receives the text.
-     */
+    /**  Handles a call from node {@code from}. Throwing an {@link IOException} rejects the call and sends the exception message to the caller.
+ */
     byte[] answer(String from, int method, byte[] request) throws IOException;
   }
 
-  /** Starts nothing. */
+  /**  Creates the server without starting it.
+ */
   public RpcServer(
       InetSocketAddress address,
       NodeCredentials credentials,
@@ -107,7 +105,7 @@ public final class RpcServer implements AutoCloseable {
     // Guarded by itself.
     private final DataOutputStream out;
 
-    // When the current call arrived; 0 without one.
+    // The arrival time of the current call, or 0 if idle.
     private volatile long busySinceNanos;
 
     Connection(AuthenticatedSocket peer) throws IOException {
@@ -136,7 +134,7 @@ public final class RpcServer implements AutoCloseable {
           answer(method, request);
         }
       } catch (EOFException e) {
-        // The other node has closed it.
+        // The peer closed the connection.
       } catch (IOException e) {
         log.atDebug().setCause(e).addKeyValue("from", peer).log("connection of another node ended");
       } finally {
@@ -169,7 +167,8 @@ public final class RpcServer implements AutoCloseable {
       }
     }
 
-    /** Sends a keepalive. The caller skips one that arrives late, after the answer. */
+    /**  Sends a keepalive. The caller ignores a keepalive that arrives after the response.
+ */
     void keepalive() {
       long since = busySinceNanos;
       if (since != 0
@@ -183,7 +182,8 @@ public final class RpcServer implements AutoCloseable {
     }
   }
 
-  /** Closes all connections. Answers in progress are lost. */
+  /**  Closes all connections. In-flight responses are lost.
+ */
   @Override
   public void close() throws IOException {
     keepalive.close();

@@ -174,13 +174,13 @@ final class ApplierTest {
   }
 
   @Test
-  void theLevelRisesAndNeverFalls() {
+  void featureLevelNeverDecreases() {
     assertThat(apply(1, new RaiseLevel(2))).isEqualTo(ids(2));
     assertThat(apply(2, new RaiseLevel(1))).isEqualTo(ids(2));
   }
 
   @Test
-  void aClusterMapTakesThePlaceOfTheVersionThatItIsBasedOnOnly() {
+  void replacesClusterMapOnlyIfBaseVersionMatches() {
     assertThat(apply(1, new ReplaceClusterMap(0, ByteString.copyFromUtf8("a")))).isEqualTo(ids(1));
     assertThat(apply(2, new ReplaceClusterMap(0, ByteString.copyFromUtf8("b")))).isEqualTo(ids(0));
     assertThat(
@@ -222,14 +222,14 @@ final class ApplierTest {
   }
 
   @Test
-  void idsCountFromOneForEachSubject() {
+  void idsStartAtOnePerSubject() {
     assertThat(apply(1, append(message(ORDERS, "a"), message(INVOICES, "x")))).isEqualTo(ids(1, 1));
     assertThat(apply(2, append(message(ORDERS, "b"), message(ORDERS, "c")))).isEqualTo(ids(2, 3));
     assertThat(apply(3, append(message(INVOICES, "y")))).isEqualTo(ids(2));
   }
 
   @Test
-  void whatFollowsInABatchOrEntryBuildsOnWhatWasBefore() {
+  void commandsSeeEarlierChangesInSameBatchOrEntry() {
     Applied applied =
         applyEntry(
             1_000,
@@ -261,7 +261,7 @@ final class ApplierTest {
   }
 
   @Test
-  void reservedRunsThatTouchBecomeOne() {
+  void mergesAdjacentReservedRuns() {
     apply(1, append(message(ORDERS, "a")));
     assertThat(apply(2, new ReserveIds(ORDERS, 3))).isEqualTo(ids(4));
     Applied applied = applyEntry(3, unremembered(new ReserveIds(ORDERS, 2)));
@@ -281,7 +281,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aSubjectWithoutIdsLeftStopsInsteadOfStartingAgain() {
+  void exhaustedIdsDoNotWrapAround() {
     store.write(
         changesWith(
             Map.of(ORDERS, SubjectState.first(1, 1).withReserved(1, Long.MAX_VALUE - 1, 1))));
@@ -318,7 +318,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aRepeatedKeyAnswersTheFirstIdWhileItsWindowLasts() {
+  void duplicateKeyReturnsOriginalIdWithinWindow() {
     assertThat(apply(1_000, append(keyed("a", "k", 10)))).isEqualTo(ids(1));
     assertThat(apply(10_999, append(keyed("a", "k", 10)))).isEqualTo(ids(1));
     assertThat(apply(10_999, append(keyed("other", "k", 10))))
@@ -332,7 +332,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aKeyIsRecognisedWithinItsOwnBatch() {
+  void deduplicatesKeysWithinABatch() {
     assertThat(
             apply(
                 1_000,
@@ -346,7 +346,7 @@ final class ApplierTest {
   }
 
   @Test
-  void contentIsBodyHeadersAndExpirationAndNothingLooksLikeAnother() {
+  void contentHashCoversBodyHeadersAndExpirationUnambiguously() {
     List<NewMessage> different =
         List.of(
             content("a", Map.of(), 0),
@@ -374,7 +374,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aSubmissionIsAppliedOnceAndInItsTurn() {
+  void appliesSubmissionsOnceAndInSequenceOrder() {
     Command command = append(message(ORDERS, "x"));
 
     assertThat(submit(1_000, 7, 1, command)).isEqualTo(ids(1));
@@ -410,7 +410,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aSilentOriginIsForgottenWhenANewOneComes() {
+  void dropsIdleOriginWhenNewOriginAppears() {
     Command command = append(message(ORDERS, "x"));
     submit(1_000, 1, 1, command);
     submit(1_000 + HOUR, 2, 1, command);
@@ -459,9 +459,9 @@ final class ApplierTest {
   }
 
   @Test
-  void anOriginThatSpeaksInTheEntryThatWouldForgetItIsKeptTheSameOnEveryNode() {
-    // In the past, a store kept its answers in memory but lost them on disk, so a restarted replica
-    // answered a retry differently.
+  void originReactivatedInItsExpiryEntryStaysConsistentAcrossReplicas() {
+    // Regression test: a store kept outcomes in memory but lost them on disk, so a restarted
+    // replica returned a different outcome for a retry.
     Command command = append(message(ORDERS, "x"));
     submit(1_000, 1, 1, command);
     submit(1_000, 1, 2, command);
@@ -490,7 +490,7 @@ final class ApplierTest {
   }
 
   @Test
-  void theSameEntryOnTheSameStateChangesTheSame() {
+  void applyIsDeterministic() {
     apply(1_000, append(message(ORDERS, "a")));
     Entry entry =
         new Entry(
@@ -512,7 +512,7 @@ final class ApplierTest {
   }
 
   @Test
-  void whatIsArchivedLeavesBacklogAndStore() {
+  void removesArchivedMessagesFromBacklogAndStore() {
     apply(1, new OpenArchive(1));
     apply(2, append(message(ORDERS, "a"), message(INVOICES, "x"), message(ORDERS, "b", 60)));
     apply(3, new ReserveIds(ORDERS, 2));
@@ -537,13 +537,13 @@ final class ApplierTest {
         .extracting(s -> s.archived().messages(), s -> s.stored().messages(), SubjectState::lastId)
         .containsExactly(2L, 1L, 5L);
 
-    // A replaced leader repeats the same step, or an older one.
+    // A deposed leader repeats the same step, or an older one.
     assertThat(applyEntry(6, unremembered(new MarkArchived(2))).changes().archived()).isEmpty();
     assertThat(applyEntry(7, unremembered(new MarkArchived(1))).changes().archived()).isEmpty();
   }
 
   @Test
-  void messagesOnTheirWayToTheArchiveExpireThere() {
+  void leavesExpiryOfBacklogMessagesToTheArchive() {
     apply(1, new OpenArchive(1));
     apply(2, append(message(ORDERS, "a", 1)));
 
@@ -553,7 +553,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aLogGoesOnFromTheSubjectsThatItAdopts() {
+  void continuesIdsOfAdoptedSubjects() {
     ArchivedSubject known =
         new ArchivedSubject(ORDERS, 120, 120, 17, 99, 15, 1_500, 1, 1, SubjectSettings.DEFAULT);
     ReservedRange skipped = new ReservedRange(ORDERS, 21, 120);
@@ -577,10 +577,8 @@ final class ApplierTest {
     assertThat(store.reader().archive().backlogIds()).isEqualTo(2);
   }
 
-  /**
-   * In the past, one entry contained all runs of 500 subjects. This was more than the log accepts,
-   * and recovery never ended.
-   */
+  /**  Regression test: one entry contained all runs of 500 subjects. This was more than the log accepts, and recovery never ended.
+ */
   @Test
   void aSubjectWithManyReservedRunsIsAdoptedInSeveralEntries() {
     ArchivedSubject known =
@@ -609,7 +607,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aLogThatHasGivenOutIdsTakesNoArchive() {
+  void cannotOpenArchiveAfterIdsWereAssigned() {
     apply(1, append(message(ORDERS, "a")));
 
     apply(2, new OpenArchive(1));
@@ -682,7 +680,7 @@ final class ApplierTest {
   }
 
   @Test
-  void aSubjectKeepsAboutAsManyBytesAsItMay() {
+  void enforcesByteLimitApproximately() {
     apply(1, new CreateSubject(ORDERS, new SettingsChange(null, null, null, null, 1L << 20)));
     String body = "x".repeat(10_000);
     for (int i = 1; i <= 300; i++) {
@@ -693,7 +691,7 @@ final class ApplierTest {
     SubjectState state = known(ORDERS);
     assertThat(state.kept().messages()).isEqualTo(300 - state.firstId() + 1);
 
-    // A lower limit applies at once.
+    // A lower limit applies immediately.
     apply(400, new UpdateSubject(ORDERS, new SettingsChange(null, null, null, null, 1L << 19)));
     assertThat(keptBytes()).isBetween(1L << 19, (1L << 19) + 2 * Changes.SizeMark.BYTES);
 
@@ -718,7 +716,7 @@ final class ApplierTest {
   }
 
   @Test
-  void whatWasSkippedAfterADisasterDoesNotPushOutWhatIsKept() {
+  void idsSkippedByRecoveryDoNotDisplaceRetainedMessages() {
     SubjectSettings tenMessages = new SubjectSettings(0, 0, 10, 0, 0);
     ArchivedSubject archived =
         new ArchivedSubject(ORDERS, 1_020, 1_020, 20, 99, 20, 2_000, 11, 1, tenMessages);
@@ -741,7 +739,8 @@ final class ApplierTest {
     assertThat(store.reader().firstId(ORDERS)).isEqualTo(1_022);
   }
 
-  /** A subject that was created after the last step of the archiver began at 1 again. */
+  /**  Regression test: a subject created after the archiver's last step restarted at ID 1.
+ */
   @Test
   void afterRecoveriesANewSubjectBeginsAboveAllIdsThatItMayHaveHad() {
     long floor = 2 * ArchiveState.SKIPPED_IDS;
@@ -768,7 +767,8 @@ final class ApplierTest {
     assertThat(apply(3, append(message, message))).isEqualTo(ids(first, Outcome.unexpected(first)));
   }
 
-  /** Only nodes checked the limit, so reservations in progress could pass it many times over. */
+  /**  Regression test: only nodes checked the limit, so in-flight reservations could exceed it many times over.
+ */
   @Test
   void reservationsNeverGetMoreIdsThanARecoverySkips() {
     apply(1, new OpenArchive(1));
@@ -781,7 +781,7 @@ final class ApplierTest {
   }
 
   @Test
-  void theFirstLeaderNamesTheLog() {
+  void firstLeaderDeterminesLogId() {
     apply(1, new AdoptSubjects(new Incarnation(2, 5), List.of()));
     apply(2, new AdoptSubjects(new Incarnation(2, 6), List.of())); // from an outdated leader
     apply(3, new OpenArchive(2));

@@ -33,10 +33,7 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/**
- * Checks that a replica has the content and gives the answers that the {@link ShardModel} predicts,
- * for any order of appends, reserves, expiries, snapshots, restarts and replays. Submissions may
- * come twice, early or late, and clocks may jump.
+/**  Checks that a replica matches the state and responses that the {@link ShardModel} predicts, for any order of appends, reserves, expiries, snapshots, restarts and replays. Submissions may arrive twice, early or late, and clocks may jump.
  */
 @Tag("integration")
 final class ApplyPropertyTest {
@@ -55,12 +52,12 @@ final class ApplyPropertyTest {
   }
 
   @Test
-  void theCheckFindsARunThatIsNotWritten() {
+  void checkerDetectsUnwrittenRun() {
     assertIsFound(c -> copy(c, c.timeMillis(), List.of(), false, true));
   }
 
   @Test
-  void theCheckFindsATimeThatRunsBackwards() {
+  void checkerDetectsTimeGoingBackwards() {
     assertIsFound(
         (view, entry) -> {
           Applied right = Applier.apply(view, entry);
@@ -71,22 +68,22 @@ final class ApplyPropertyTest {
   }
 
   @Test
-  void theCheckFindsAnOriginThatIsNotRemembered() {
+  void checkerDetectsLostOrigin() {
     assertIsFound(c -> copy(c, c.timeMillis(), c.reserved(), true, true));
   }
 
   @Test
-  void theCheckFindsAnExpiredMessageThatIsKept() {
+  void checkerDetectsRetainedExpiredMessage() {
     assertIsFound(c -> copy(c, c.timeMillis(), c.reserved(), false, false));
   }
 
   @Test
-  void theCheckFindsSettingsThatAreNotWritten() {
+  void checkerDetectsUnwrittenSettings() {
     assertIsFound(c -> copy(c, c.timeMillis(), c.reserved(), false, true, Changes.Kept.NONE));
   }
 
   @Test
-  void theCheckFindsARemovalThatIsForgotten() {
+  void checkerDetectsMissedRemoval() {
     assertIsFound(
         c -> {
           Changes.Kept all = c.kept();
@@ -108,7 +105,7 @@ final class ApplyPropertyTest {
   }
 
   @Test
-  void theCheckFindsAnAnswerThatIsOffByOne() {
+  void checkerDetectsOffByOneOutcome() {
     assertIsFound(
         (view, entry) -> {
           Applied right = Applier.apply(view, entry);
@@ -270,7 +267,8 @@ final class ApplyPropertyTest {
     return applied.outcomes();
   }
 
-  /** Returns how far the clock moves: mostly forward by moments, sometimes back, or by hours. */
+  /**  Returns a clock adjustment: usually a small step forward, but sometimes a step back or a jump of hours.
+ */
   private static long jump(Random random) {
     return switch (random.nextInt(12)) {
       case 0 -> -random.nextInt(20_000);
@@ -287,8 +285,8 @@ final class ApplyPropertyTest {
       long origin = random.nextInt(4); // 0: no origin
       long sequence = model.nextSequence(origin);
       switch (random.nextInt(6)) {
-        case 0 -> sequence -= random.nextInt(12); // a repeat; sometimes too old to be remembered
-        case 1 -> sequence += random.nextInt(3); // sometimes before its turn
+        case 0 -> sequence -= random.nextInt(12); // a duplicate, sometimes too old to be remembered
+        case 1 -> sequence += random.nextInt(3); // sometimes out of order
         default -> {}
       }
       submissions.add(new Submission(origin, sequence, commands.command()));

@@ -8,9 +8,7 @@ import org.raftbroker.group.Cursor;
 import org.raftbroker.group.Step;
 import org.raftbroker.message.Subject;
 
-/**
- * A second implementation of the rules of one group, as simple as possible: it remembers every id
- * on its own. Shares no code with {@link GroupRules} and {@link Cursor}.
+/**  A minimal reference model of one group's rules, which tracks every ID individually. Shares no code with {@link GroupRules} and {@link Cursor}.
  */
 final class GroupModel {
   static final class SubjectModel {

@@ -38,7 +38,8 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/** Applies the commands of groups, through their encoding, to a real store. */
+/**  Applies group commands to a real store, after an encoding round trip.
+ */
 final class GroupRulesTest {
   private static final List<Subject> SUBJECTS =
       List.of(new Subject("orders.a"), new Subject("orders.a.b"));
@@ -62,7 +63,7 @@ final class GroupRulesTest {
         random -> {
           boolean ordered = random.nextInt(1 << 20) % 2 == 0;
           GroupModel model = new GroupModel(ordered, ordered && random.nextBoolean());
-          // A subject without any message would begin after its reserved ids.
+          // A subject without any message would begin after its reserved IDs.
           SUBJECTS.forEach(
               subject ->
                   apply(
@@ -108,7 +109,8 @@ final class GroupRulesTest {
     return group;
   }
 
-  /** Returns a step that is mostly allowed, and often just not. */
+  /**  Returns a step that is usually valid, but often narrowly invalid.
+ */
   private static Step randomStep(Random random, GroupModel model) {
     Subject subject = SUBJECTS.get(random.nextInt(SUBJECTS.size()));
     SubjectModel known = model.subject(subject);
@@ -193,7 +195,7 @@ final class GroupRulesTest {
   }
 
   @Test
-  void onlyAChangeOfTheCurrentRevisionCountsAndItsRepeatSucceeds() {
+  void groupChangeRequiresCurrentRevisionAndIsIdempotent() {
     Group first = group(LogGroupSettings.newBuilder());
     Group rival = group(LogGroupSettings.newBuilder());
 
@@ -207,11 +209,10 @@ final class GroupRulesTest {
     assertThat(store().reader().groups("", 9)).containsExactly(first);
   }
 
-  /**
-   * A cursor had all reasons, so each step read and wrote up to 270 KB, and nodes ran out of heap.
-   */
+  /**  Regression test: a cursor contained all failure reasons, so each step read and wrote up to 270 KB, and nodes ran out of heap.
+ */
   @Test
-  void aCursorStaysSmallHoweverLongTheReasonsOfItsFailuresAre() {
+  void cursorSizeIsIndependentOfFailureReasonLength() {
     Group group = group(LogGroupSettings.newBuilder().setUnordered(true));
     String reason = "x".repeat(256);
     List<Step> failures =
@@ -232,7 +233,7 @@ final class GroupRulesTest {
   }
 
   @Test
-  void aDeletionLeavesNoRowsEvenOfItsOwnEntry() {
+  void deletionAlsoRemovesRowsWrittenInSameEntry() {
     Group group = group(LogGroupSettings.newBuilder());
 
     apply(
@@ -255,7 +256,7 @@ final class GroupRulesTest {
   }
 
   @Test
-  void aConditionalPublishSeesItsOwnBatchAndItsRefusalChangesNothing() {
+  void conditionalPublishSeesItsOwnBatchAndHasNoEffectIfRejected() {
     Subject unknown = SUBJECTS.get(1);
 
     List<Outcome> outcomes =

@@ -60,7 +60,8 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/** The index of pending work, the counts of groups and retention policies, on a real store. */
+/**  Tests the pending-work index, group counters and retention policies against a real store.
+ */
 final class PendingWorkTest {
   private static final List<Subject> SUBJECTS =
       Stream.of("jobs.a", "jobs.b", "jobs.c.d", "other").map(Subject::new).toList();
@@ -88,7 +89,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void theIndexAndTheCountsFollowEveryCommand() {
+  void indexAndCountersStayConsistentAfterEveryCommand() {
     apply(new ReplaceRetention(1, List.of(CLEANS_UP)));
     RandomCommands.forEachSeed(
         20,
@@ -106,7 +107,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void onlyWhatAllGroupsHaveSettledIsRemoved() {
+  void removesOnlyMessagesSettledByAllGroups() {
     apply(new ReplaceRetention(1, List.of(CLEANS_UP)));
     RandomCommands.forEachSeed(
         20,
@@ -168,12 +169,10 @@ final class PendingWorkTest {
     assertThat(apply(publish(new Subject("other"), 0)).get(0).id(0)).isEqualTo(1);
   }
 
-  /**
-   * The reserved id of a resend counted as a removed message, and made a late group keep older
-   * ones.
-   */
+  /**  Regression test: the reserved ID of a resend counted as a removed message, and made a late group keep older messages.
+ */
   @Test
-  void aResendIsNeitherALossNorWorkForAnotherGroup() {
+  void resendDoesNotAffectOtherGroups() {
     Group first = group("g", false, 0);
     apply(
         new ReplaceRetention(1, List.of(CLEANS_UP)),
@@ -198,7 +197,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void aResentDeadLetterKeepsAnIdleSubjectOfTheColdTier() {
+  void resentDeadLetterRetainsIdleSubjectInColdTier() {
     Group group = group("g", false, 0);
     apply(new OpenArchive(1));
     apply(new RaiseLevel(FeatureLevel.ISOLATION));
@@ -238,7 +237,7 @@ final class PendingWorkTest {
   }
 
   @Test
-  void aNewGroupFindsOlderWorkInStepsAndNewMessagesAtOnce() {
+  void newGroupIndexesOldWorkIncrementallyAndNewMessagesImmediately() {
     int count = 2 * PendingWork.SEARCHED_SUBJECTS + 1;
     apply(
         IntStream.range(0, count)
@@ -289,7 +288,8 @@ final class PendingWorkTest {
     assertThat(group.progress().stoppedSubjects()).isEqualTo(stopped);
   }
 
-  /** A purge kept an object for each failed message of each group. */
+  /**  Regression test: a purge kept an object for each failed message of each group.
+ */
   @Test
   void aPurgeDeletesManyFailureReasonsAsOneRange() {
     Group group = group("g", true, 0);
@@ -352,7 +352,8 @@ final class PendingWorkTest {
     };
   }
 
-  /** Returns what a leader or an administrator could propose. */
+  /**  Returns steps that a leader or an administrator could propose.
+ */
   private List<Step> randomSteps(Random random, Group group, Subject subject) {
     Cursor cursor = reader.cursor(group, subject);
     long id = cursor.firstId();

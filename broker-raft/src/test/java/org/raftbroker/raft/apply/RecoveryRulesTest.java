@@ -148,7 +148,7 @@ final class RecoveryRulesTest {
   }
 
   @Test
-  void backlogLeavesOutExactlyTheSkippedIds() {
+  void backlogExcludesExactlyTheSkippedIds() {
     var settings = LogGroupSettings.newBuilder().addSubjects("orders").build();
     apply(new Command.ReplaceGroup("g", 0, new Group("g", settings, 1, 2, 3, 0, 0, Progress.NONE)));
     for (int i = 0; i < 3; i++) {

@@ -44,10 +44,7 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/**
- * A second implementation of the contract, as simple as possible and without a store. It predicts
- * the answers to each entry, and what a replica has afterwards. Shares no code with the {@link
- * Applier}.
+/**  A minimal reference model of the public API, without a store. It predicts the responses to each entry, and the resulting replica state. Shares no code with the {@link Applier}.
  */
 final class ShardModel {
   private static final class SubjectModel {
@@ -66,7 +63,8 @@ final class ShardModel {
     long removedId;
     long agingId;
 
-    /** Ids of messages that may still exist, expired or not. */
+    /**  IDs of messages that may still exist, expired or not.
+ */
     final TreeSet<Long> kept = new TreeSet<>();
 
     void keepFrom(long id) {
@@ -84,7 +82,8 @@ final class ShardModel {
   /** Messages that were already unreadable before the entry. */
   private record Unreadable(long toId, List<Long> ids, boolean isAll) {}
 
-  /** The expiry of a message. It is kept until its time, even if the message is gone earlier. */
+  /**  A message's expiry record. It is kept until it is due, even if the message is removed earlier.
+ */
   private record Expiry(long millis, int subjectInOrder, long id) {}
 
   private record Key(long id, NewMessage first, long freeAtMillis) {}
@@ -117,7 +116,7 @@ final class ShardModel {
   List<Outcome> apply(Entry entry) {
     nowMillis = Math.max(nowMillis, entry.leaderTimeMillis());
     logIndex = entry.logIndex();
-    // Only origins that were silent before this entry, and stay silent in it, are forgotten.
+    // Only origins that were idle before this entry, and stay idle in it, are forgotten.
     Set<Long> silent = new HashSet<>();
     origins.forEach(
         (id, origin) -> {
@@ -125,7 +124,7 @@ final class ShardModel {
             silent.add(id);
           }
         });
-    // Only later entries remove what an entry makes unreadable.
+    // Messages that an entry makes unreadable are removed only by later entries.
     unreadable.clear();
     subjects.forEach(
         (name, subject) -> {
@@ -424,7 +423,8 @@ final class ShardModel {
         });
   }
 
-  /** Checks that the backlog has every id that is not archived, once. */
+  /**  Checks that the backlog contains every unarchived ID exactly once.
+ */
   private void assertBacklog(RocksShardStore store, List<Subject> names) {
     Map<Subject, List<Long>> idsBySubject = new HashMap<>();
     long messages = 0;

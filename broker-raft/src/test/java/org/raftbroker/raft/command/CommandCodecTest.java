@@ -23,7 +23,7 @@ import org.raftbroker.storage.Outcome;
 
 final class CommandCodecTest {
   @Test
-  void everyEntryIsReadBackAsItWasWritten() {
+  void entriesRoundTrip() {
     RandomCommands.forEachSeed(
         500,
         random -> {
@@ -44,7 +44,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void anEntryIsWhatTheGeneratedClassesReadAndWrite() {
+  void entryEncodingMatchesGeneratedClasses() {
     RandomCommands.forEachSeed(
         500,
         random -> {
@@ -64,7 +64,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void submissionsBetweenNodesAreReadBackAsTheyWereWritten() {
+  void forwardedSubmissionsRoundTrip() {
     RandomCommands.forEachSeed(
         200,
         random -> {
@@ -76,7 +76,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void outcomesAreReadBackAsTheyWereWritten() {
+  void outcomesRoundTrip() {
     RandomCommands.forEachSeed(
         200,
         random -> {
@@ -91,7 +91,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void theSameSubmissionsGiveTheSameBytes() {
+  void encodingIsDeterministic() {
     Map<String, String> headers = new TreeMap<>();
     for (int i = 0; i < 20; i++) {
       headers.put("header-" + i, "value");
@@ -104,7 +104,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void aSubmissionWithoutACommandIsOfANewerVersionAndRefused() {
+  void rejectsSubmissionWithoutKnownCommandAsNewerVersion() {
     byte[] bytes =
         LogEntry.newBuilder()
             .addSubmissions(LogSubmission.newBuilder().setOrigin(5).setSequence(1))
@@ -118,7 +118,7 @@ final class CommandCodecTest {
   }
 
   @Test
-  void bytesThatAreNoEntryAreRefusedWithTheirPlaceInTheLog() {
+  void rejectsMalformedEntryAndReportsItsLogPosition() {
     byte[] whole = CommandCodec.encodeEntry(7, List.of(new Submission(1, 1, new Expire(100))));
     ByteBuffer torn = ByteBuffer.wrap(whole, 0, whole.length - 1);
 

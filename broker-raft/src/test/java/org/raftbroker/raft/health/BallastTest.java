@@ -27,7 +27,7 @@ final class BallastTest {
   }
 
   @Test
-  void isNotGivenToAProgramThatIsStillFillingTheDisk() throws IOException {
+  void isNotReleasedWhileDiskIsStillBeingFilled() throws IOException {
     Path file = directory.resolve("ballast");
     Ballast ballast = new Ballast(file, BUDGET);
     ballast.adjust(50 * MIB, 50);

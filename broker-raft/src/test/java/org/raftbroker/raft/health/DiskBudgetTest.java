@@ -11,7 +11,7 @@ final class DiskBudgetTest {
   private static final long GIB = 1 << 30;
 
   @Test
-  void theReserveFollowsTheSizeOfTheDisk() {
+  void reserveScalesWithDiskSize() {
     assertThat(of(200 * MIB).reserveBytes()).isEqualTo(50 * MIB);
     assertThat(of(400 * MIB).reserveBytes()).isEqualTo(96 * MIB);
     assertThat(of(10 * GIB).reserveBytes()).isEqualTo(GIB);
@@ -19,12 +19,12 @@ final class DiskBudgetTest {
   }
 
   @Test
-  void aConfiguredReserveIsTakenAsItIs() {
+  void usesConfiguredReserveUnchanged() {
     assertThat(DiskBudget.of(GIB, new DiskConfig(700 * MIB)).reserveBytes()).isEqualTo(700 * MIB);
   }
 
   @Test
-  void twentyGibibytesLimitNoDefault() {
+  void defaultsFitOnTwentyGibibyteDisk() {
     DiskBudget budget = of(20 * GIB);
 
     assertThat(budget.logBytes(1)).isGreaterThanOrEqualTo(RaftConfig.DEFAULT.snapshotEveryBytes());

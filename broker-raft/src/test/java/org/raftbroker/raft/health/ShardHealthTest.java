@@ -19,7 +19,7 @@ final class ShardHealthTest {
   private static final Health PREFERRED = new Health(10 * RESERVE, RESERVE, false, 1, true, true);
 
   @Test
-  void aWellShardChangesNothing() {
+  void healthyShardNeedsNoAction() {
     ShardHealth shard = of(WELL, WELL, WELL);
 
     assertThat(shard.handOver()).isEmpty();
@@ -28,7 +28,7 @@ final class ShardHealthTest {
   }
 
   @Test
-  void aMuchSlowerLeaderHandsOverToTheFastestFollower() {
+  void slowLeaderTransfersLeadershipToFastestFollower() {
     assertThat(of(taking(400), taking(9), taking(3)).handOver())
         .contains(new HandOver(Cause.SLOW, List.of("n3", "n2")));
   }
@@ -45,31 +45,31 @@ final class ShardHealthTest {
   }
 
   @Test
-  void aSlowLeaderStaysIfTheOthersAreNoMajorityWithoutIt() {
+  void slowLeaderStaysIfFollowersLackQuorumWithoutIt() {
     assertThat(of(taking(400), taking(400), WELL).handOver()).isEmpty();
     assertThat(new ShardHealth("n1", taking(400), 400, Map.of("n2", WELL), 3).handOver()).isEmpty();
   }
 
   @Test
-  void aLeaderHandsOverOnlyIfMostNodesCannotReachIt() {
+  void transfersLeadershipOnlyIfMostNodesCannotReachLeader() {
     assertThat(of(WELL, CUT_OFF, WELL).handOver()).isEmpty();
     assertThat(of(WELL, CUT_OFF, CUT_OFF).handOver().map(HandOver::cause))
         .contains(Cause.UNREACHABLE);
   }
 
   @Test
-  void thePreferredLeaderGetsWhatItAsksFor() {
+  void transfersLeadershipToPreferredLeaderOnRequest() {
     assertThat(of(WELL, WELL, PREFERRED).handOver())
         .contains(new HandOver(Cause.NOT_PREFERRED, List.of("n3")));
   }
 
   @Test
-  void aLeaderThatAloneIsLowOnSpaceHandsOver() {
+  void transfersLeadershipIfOnlyLeaderIsLowOnSpace() {
     assertThat(of(LOW, WELL, WELL).handOver().map(HandOver::cause)).contains(Cause.LOW_ON_SPACE);
   }
 
   @Test
-  void disksThatFillTogetherRefusePublishesAndKeepTheirLeader() {
+  void rejectsPublishesAndKeepsLeaderWhenAllDisksFillUp() {
     ShardHealth shard = of(LOW, free(RESERVE + 10), free(RESERVE + 20));
 
     assertThat(shard.handOver()).isEmpty();
@@ -79,7 +79,7 @@ final class ShardHealthTest {
   }
 
   @Test
-  void aFollowersDiskRefusesPublishesOnlyIfTheMajorityNeedsIt() {
+  void fullFollowerDiskBlocksPublishesOnlyIfNeededForQuorum() {
     assertThat(of(WELL, LOW, WELL).diskFull()).isEmpty();
     assertThat(of(WELL, LOW, LOW).diskFull()).isPresent();
     assertThat(new ShardHealth("n1", WELL, 0, Map.of("n3", LOW), 3).diskFull().orElseThrow())
@@ -87,19 +87,19 @@ final class ShardHealthTest {
   }
 
   @Test
-  void silentFollowersAreNotTakenForFullOnes() {
+  void unresponsiveFollowersAreNotTreatedAsFull() {
     assertThat(new ShardHealth("n1", WELL, 0, Map.of(), 3).diskFull()).isEmpty();
   }
 
   @Test
-  void aNearlyFullFollowerIsHeldBackUnlessAPurgeWouldNeedIt() {
+  void pausesReplicationToNearlyFullFollowerUnlessPurgeNeedsIt() {
     assertThat(of(WELL, LOW, WELL).holdsBack("n2")).isFalse();
     assertThat(of(LOW, NEARLY_FULL, LOW).holdsBack("n2")).isTrue();
     assertThat(of(WELL, NEARLY_FULL, NEARLY_FULL).holdsBack("n2")).isFalse();
   }
 
   @Test
-  void aReportSurvivesTheWire() {
+  void healthReportRoundTrips() {
     for (Health health : List.of(LOW, CUT_OFF, PREFERRED, taking(7))) {
       assertThat(Health.of(health.toProto())).isEqualTo(health);
     }

@@ -8,7 +8,7 @@ final class StallTest {
   private final Stall stall = new Stall(100);
 
   @Test
-  void lastsWhileWorkIsPendingAndNothingMoves() {
+  void growsWhilePendingWorkMakesNoProgress() {
     stall.observe(false, 7);
     stall.observe(true, 7);
     stall.observe(true, 7);
@@ -18,7 +18,7 @@ final class StallTest {
   }
 
   @Test
-  void endsWithAnyProgressOrWithTheWork() {
+  void resetsOnProgressOrWhenIdle() {
     stall.observe(true, 7);
     stall.observe(true, 7);
     stall.observe(true, 8);

@@ -14,12 +14,12 @@ class ClusterMapCodecTest {
       ClusterMap.of(3, 1, List.of(MEMBER)).withId("id").withLevels(new Levels(1, 2, 3, 4));
 
   @Test
-  void aMapSurvivesItsEncoding() {
+  void clusterMapRoundTrips() {
     assertThat(ClusterMapCodec.decode(ClusterMapCodec.encode(MAP))).isEqualTo(MAP);
   }
 
   @Test
-  void fieldsOfANewerVersionSurviveAChange() {
+  void updatePreservesUnknownFields() {
     var newer = ClusterMapCodec.toProto(MAP).toBuilder().setUnknownFields(field(97));
     newer.getMembersBuilder(0).setUnknownFields(field(98));
     newer.getShardsBuilder(0).setUnknownFields(field(99));

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 class EmptyMemberTest {
   @Test
-  void tooFewShardsCallForASplit() {
+  void suggestsSplitWhenThereAreTooFewShards() {
     assertThat(EmptyMember.reason(joined(1, 3), "new"))
         .isEqualTo(
             "the cluster has more active members (4) than replicas (1 shard with 3 replicas);"

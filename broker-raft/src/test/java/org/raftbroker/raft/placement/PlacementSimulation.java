@@ -122,7 +122,8 @@ final class PlacementSimulation {
     }
   }
 
-  /** Returns the size of the map in the form in which nodes exchange it. */
+  /**  Returns the serialized size of the map.
+ */
   static int mapBytes(int nodes, int shards) {
     ClusterMap map =
         ClusterMap.of(

@@ -16,7 +16,7 @@ class PlacementSimulationTest {
 
   @ParameterizedTest
   @CsvSource({"3, 64", "10, 24", "100, 64", "192, 64", "300, 64", "10, 4096", "1000, 4096"})
-  void noMoreMovesThanBalanceTakesAtAnySize(int nodes, int shards) {
+  void movesOnlyReplicasNeededForBalanceAtAnyClusterSize(int nodes, int shards) {
     PlacementSimulation.Outcome outcome = PlacementSimulation.run(nodes, shards);
 
     assertEven(outcome.spread());

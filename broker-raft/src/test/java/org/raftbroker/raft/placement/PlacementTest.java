@@ -15,7 +15,7 @@ import org.raftbroker.raft.placement.ClusterMember.State;
 
 class PlacementTest {
   @Test
-  void eachShardGetsAsManyReplicasAsWantedAndALeaderOfItsOwn() {
+  void eachShardGetsDesiredReplicaCountAndDistinctLeader() {
     ClusterMap map = placed(clusterOf(3, 3, 3));
 
     assertThat(map.placements()).allSatisfy(p -> assertThat(p).hasSize(3).doesNotHaveDuplicates());
@@ -23,7 +23,7 @@ class PlacementTest {
   }
 
   @Test
-  void fewerMembersThanReplicasAllHaveOne() {
+  void placesReplicaOnEveryMemberWhenBelowReplicationFactor() {
     assertThat(placed(clusterOf(2, 4, 3)).placements())
         .allSatisfy(p -> assertThat(p).containsExactlyInAnyOrder("n1", "n2"));
   }
@@ -48,7 +48,7 @@ class PlacementTest {
   }
 
   @Test
-  void aMemberThatDrainsIsLeftByAllAndHardlyMoreThanItsReplicasMove() {
+  void drainEmptiesMemberWithFewExtraMoves() {
     ClusterMap before = placed(clusterOf(5, 24, 3));
     int there = loads(before).getOrDefault("n2", 0);
 
@@ -60,14 +60,14 @@ class PlacementTest {
   }
 
   @Test
-  void whatIsPlacedWellStays() {
+  void balancedPlacementIsUnchanged() {
     ClusterMap map = placed(clusterOf(7, 64, 3));
 
     assertThat(placed(map)).isEqualTo(map);
   }
 
   @Test
-  void throughAnyHistoryOfMembersEverythingStaysBalancedAndSettles() {
+  void staysBalancedAndConvergesUnderAnyMembershipHistory() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int round = 0; round < 300; round++) {

@@ -17,7 +17,7 @@ import org.raftbroker.raft.placement.ClusterMember.State;
 
 class RebalanceTest {
   @Test
-  void aBalancedMapStays() {
+  void balancedMapIsUnchanged() {
     ClusterMap map = placed(3, 6);
 
     assertThat(Rebalance.next(map, 1, settled -> false)).isEqualTo(map);
@@ -37,14 +37,14 @@ class RebalanceTest {
   }
 
   @Test
-  void whileItIsPausedNothingMoves() {
+  void movesNothingWhilePaused() {
     ClusterMap map = placed(3, 6).withMember(member("n4")).withPaused(true);
 
     assertThat(Rebalance.next(map, 9, settled -> true)).isEqualTo(map);
   }
 
   @Test
-  void aShardWhoseNewMemberIsGivenUpGetsAnotherAimThoughItNeverSettles() {
+  void retargetsUnsettledShardWhenItsNewMemberIsAbandoned() {
     ClusterMap map = placed(3, 6).withMember(member("n4"));
     ClusterMap moving = Rebalance.next(map, 1, settled -> true);
     int shard = changed(map, moving).iterator().next();
@@ -57,7 +57,7 @@ class RebalanceTest {
   }
 
   @Test
-  void aMemberThatLeavesIsForgottenWhenNothingCountsOnItAnyMore() {
+  void removesLeavingMemberOnceNoShardDependsOnIt() {
     ClusterMap map = placed(4, 6).withMember(member("n2").withState(State.LEAVING));
     for (int step = 0; step < 20 && map.isUsed("n2"); step++) {
       map = Rebalance.next(map, 1, settled -> true);
@@ -69,7 +69,7 @@ class RebalanceTest {
   }
 
   @Test
-  void whoeverDrivesAndWheneverHeIsReplacedItEnds() {
+  void convergesDespiteControllerFailover() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int round = 0; round < 100; round++) {
@@ -90,7 +90,7 @@ class RebalanceTest {
   }
 
   @Test
-  void changesThatMakeNoSenseAreRefusedAndSayWhy() {
+  void rejectsInvalidChangesWithAReason() {
     ClusterMap map = placed(4, 4);
     String there = map.placement(0).get(1);
     String elsewhere =
@@ -114,7 +114,7 @@ class RebalanceTest {
   }
 
   @Test
-  void whileItIsPausedAReplicaGoesWhereItIsSent() {
+  void allowsManualMoveWhilePaused() {
     ClusterMap map = placed(4, 4).withPaused(true);
     String there = map.placement(0).get(1);
     String elsewhere =
@@ -163,7 +163,7 @@ class RebalanceTest {
   }
 
   @Test
-  void aSplitNeedsTheLevelAndDoublesUpToTheLimit() {
+  void splitRequiresFeatureLevelAndDoublesUpToTheLimit() {
     ClusterMap old = ClusterMap.of(3, 24, List.of()).withLevels(new Levels(1, 1, 0, 0));
     ClusterMap finalized = old.withLevels(new Levels(2, 2, 0, 0));
     ClusterMap splitting = ClusterChange.split(finalized, 24, 48).withShards(new Layout(24, 30));

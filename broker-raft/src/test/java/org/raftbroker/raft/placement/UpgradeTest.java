@@ -21,7 +21,7 @@ class UpgradeTest {
   }
 
   @Test
-  void finalizingTwiceChangesNothing() {
+  void finalizingIsIdempotent() {
     ClusterMap once = Upgrade.finalized(UPGRADED);
 
     assertThat(Upgrade.finalized(once)).isEqualTo(once);
@@ -36,7 +36,7 @@ class UpgradeTest {
   }
 
   @Test
-  void theTimerFinalizesWhenItHasRunOut() {
+  void finalizesWhenTimerExpires() {
     ClusterMap timed = Upgrade.timed(UPGRADED, WEEK, NOW);
 
     assertThat(Upgrade.timed(timed, WEEK, DUE - 1).levels()).isEqualTo(new Levels(1, 1, NOW, DUE));
@@ -59,7 +59,7 @@ class UpgradeTest {
   }
 
   @Test
-  void aLeaderWithAShorterSettingStartsTheTimerAgain() {
+  void leaderWithShorterSettingRestartsTimer() {
     Levels again = new Levels(1, 1, DUE, DUE + WEEK.toMillis());
 
     for (Duration announced : List.of(Duration.ZERO, WEEK.multipliedBy(4))) {
@@ -70,14 +70,14 @@ class UpgradeTest {
   }
 
   @Test
-  void aCommandOfALevelThatIsOnItsWayMayBeRepeated() {
+  void commandIsRetryableWhileItsLevelIsBeingFinalized() {
     assertThat(new Levels(1, 1, 0, 0).refusal(2)).hasMessageContaining("cluster finalize");
     assertThat(new Levels(1, 2, 0, 0).refusal(2)).hasMessageEndingWith("retry");
     assertThat(new Levels(2, 2, 0, 0).refusal(2)).isNull();
   }
 
   @Test
-  void aRestoredClusterRaisesItsShardsAgain() {
+  void restoredClusterRaisesShardLevelsAgain() {
     assertThat(new Levels(2, 2, NOW, DUE).recovered()).isEqualTo(new Levels(1, 3, 0, 0));
   }
 

@@ -106,7 +106,8 @@ import org.raftbroker.testservers.TestServers;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.SystemScheduler;
 
-/** Replicas on three nodes that archive to a real Cassandra and a real PostgreSQL. */
+/**  Tests replicas on three nodes that archive to a real Cassandra and a real PostgreSQL.
+ */
 @NeedsCassandra
 @NeedsPostgres
 @Timeout(240)
@@ -208,7 +209,7 @@ final class ArchivingTest {
   @BeforeEach
   void awaitArchive() {
     await()
-        .atMost(Duration.ofMinutes(2)) // Cassandra takes long to create tables on a busy machine
+        .atMost(Duration.ofMinutes(2)) // creating tables is slow on a busy machine
         .ignoreExceptions()
         .until(
             () ->
@@ -224,7 +225,7 @@ final class ArchivingTest {
 
   @ParameterizedTest
   @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.ISOLATION})
-  void whatIsArchivedIsReadAtEveryNode(int clusterLevel) throws Exception {
+  void archivedMessagesAreReadableOnEveryNode(int clusterLevel) throws Exception {
     level = clusterLevel;
     try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
@@ -302,7 +303,7 @@ final class ArchivingTest {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.MATCH_NONE, names = ".*_REMOVAL")
-  void aStepThatCrashesIsDoneAgain(CrashPoint point) throws Exception {
+  void retriesCrashedStep(CrashPoint point) throws Exception {
     try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n2");
       publish(node, orders, 1, 60);
@@ -323,7 +324,7 @@ final class ArchivingTest {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.MATCH_ALL, names = ".*_REMOVAL")
-  void whatIsPurgedLeavesTheArchive(CrashPoint point) throws Exception {
+  void removesPurgedMessagesFromArchive(CrashPoint point) throws Exception {
     try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 2_100);
@@ -361,7 +362,7 @@ final class ArchivingTest {
   }
 
   @Test
-  void aForgottenSubjectLeavesTheArchiveAndContinuesAboveItsIds() throws Exception {
+  void forgottenSubjectIsRemovedFromArchiveWithoutReusingIds() throws Exception {
     try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
       var policy =
@@ -424,7 +425,8 @@ final class ArchivingTest {
     }
   }
 
-  /** Removals were recorded for 256 subjects at a time, which multiplied a queue's log entries. */
+  /**  Regression test: removals were recorded for 256 subjects at a time, which multiplied a queue's log entries.
+ */
   @Test
   void removalsOfManySubjectsShareFewLogEntries() throws Exception {
     keepLocalCopies();
@@ -456,12 +458,10 @@ final class ArchivingTest {
     }
   }
 
-  /**
-   * Cassandra acknowledges messages that its commit log only has in memory. In the past, a power
-   * failure at Cassandra's site lost messages that every broker had already deleted.
-   */
+  /**  Cassandra acknowledges messages that its commit log only has in memory. Previously, a power failure at Cassandra's site lost messages that every broker had already deleted.
+ */
   @Test
-  void whatTheArchiveHasNotSyncedIsKeptAndWrittenAgain() throws Exception {
+  void retainsAndRewritesMessagesThatArchiveHasNotFsynced() throws Exception {
     level = FeatureLevel.FIRST; // later levels also read each message back before they evict it
     try (ThreeReplicas cluster = start("unsynced")) {
       durability.set(Durability.PENDING);
@@ -484,12 +484,10 @@ final class ArchivingTest {
     }
   }
 
-  /**
-   * In the past, a search had half a second and then started again. On a busy machine, the limit
-   * never had an effect.
-   */
+  /**  Regression test: a search timed out after half a second and started over. On a busy machine, the limit never had an effect.
+ */
   @Test
-  void whatIsTooOldLeavesAnArchiveThatIsSlow() throws Exception {
+  void enforcesMaxAgeWithSlowArchive() throws Exception {
     try (ThreeReplicas cluster = start("slow")) {
       ThreeReplicas.Node node = cluster.node("n1");
       publish(node, orders, 1, 100);
@@ -512,7 +510,8 @@ final class ArchivingTest {
     }
   }
 
-  /** Rows that Cassandra had lost used to pass as expired, and groups dropped their jobs. */
+  /**  Rows that Cassandra had lost used to be treated as expired, and groups dropped their jobs.
+ */
   @Test
   void aLostRowIsAnErrorUntilAnOperatorSkipsIt() throws Exception {
     try (ThreeReplicas cluster = start("first")) {
@@ -684,7 +683,7 @@ final class ArchivingTest {
   }
 
   @Test
-  void anUpgradeProtectsWhatWasArchivedBefore() throws Exception {
+  void upgradeProtectsPreviouslyArchivedMessages() throws Exception {
     level = FeatureLevel.FIRST;
     try (ThreeReplicas cluster = start("first")) {
       ThreeReplicas.Node node = cluster.node("n1");
@@ -711,7 +710,7 @@ final class ArchivingTest {
   }
 
   @Test
-  void aShardThatRanWithoutAnArchiveFillsIt() throws Exception {
+  void backfillsNewlyEnabledArchive() throws Exception {
     try (ThreeReplicas cluster =
         new ThreeReplicas(directory, 1, QUICK, new SharedArchive(archive, Long.MAX_VALUE))) {
       cluster.propose(0, new RaiseLevel(FeatureLevel.ISOLATION));
@@ -793,7 +792,8 @@ final class ArchivingTest {
     }
   }
 
-  /** After a failover to a lagging standby, the lost subjects were never written again. */
+  /**  Regression test: after a failover to a lagging standby, the lost subjects were never written again.
+ */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void refillsACatalogThatHasLostTransactions(boolean isIdle) throws Exception {
@@ -846,7 +846,7 @@ final class ArchivingTest {
   }
 
   @Test
-  void leadersThatComeAndGoLoseNothing() throws Exception {
+  void leaderChangesLoseNoMessages() throws Exception {
     try (ThreeReplicas cluster = start("first")) {
       for (int round = 0; round < 8; round++) {
         publish(cluster.node("n3"), orders, 1 + 50L * round, 50 + 50L * round);
@@ -871,8 +871,8 @@ final class ArchivingTest {
       stopArchivers();
     }
 
-    // Without an explicit request to recover, the cluster gives no ids, because it might give one
-    // twice.
+    // Without an explicit request to recover, the cluster assigns no IDs, because it might reuse an
+    // ID.
     try (ThreeReplicas cluster = start("empty")) {
       assertThat(reasonOfPublish(cluster.node("n1"))).isEqualTo(Reason.ARCHIVE_NOT_OPEN);
       await()
@@ -911,7 +911,7 @@ final class ArchivingTest {
   }
 
   @Test
-  void aBacklogThatIsFullRefusesAndLosesNothing() throws Exception {
+  void fullBacklogRejectsPublishesWithoutLosingMessages() throws Exception {
     try (ThreeReplicas cluster =
         new ThreeReplicas(
             directory.resolve("full"), 1, QUICK, new SharedArchive(archive, 20_000))) {
@@ -971,7 +971,8 @@ final class ArchivingTest {
     }
   }
 
-  /** Asks the leader to hand over to the next node, and waits until any node leads. */
+  /**  Asks the leader to transfer leadership to the next node, and waits until any node leads.
+ */
   private static void changeLeader(ThreeReplicas cluster) {
     String leader = cluster.awaitLeader(0);
     String next = "n" + (1 + Integer.parseInt(leader.substring(1)) % 3);
@@ -1011,10 +1012,8 @@ final class ArchivingTest {
     }
   }
 
-  /**
-   * Checks that the archive has each message once and in order, that no store has any, and that the
-   * catalog's counts are right.
-   */
+  /**  Checks that the archive has each message once and in order, that no store has a local copy, and that the catalog's counts are right.
+ */
   private void assertAllThere(ThreeReplicas cluster, long count) {
     awaitEvicted(cluster, orders);
     List<Long> ids = new ArrayList<>();

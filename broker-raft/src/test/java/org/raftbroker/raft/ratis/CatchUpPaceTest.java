@@ -13,14 +13,14 @@ class CatchUpPaceTest {
   private final CatchUpPace pace = new CatchUpPace(BYTES_PER_SECOND, group -> true, nanos::get);
 
   @Test
-  void eachWaitsUntilWhatCameBeforeHasHadItsTime() {
+  void delaysEachRequestByCostOfEarlierRequests() {
     assertThat(millisToWait(10_000)).isZero();
     assertThat(millisToWait(5_000)).isEqualTo(1_000);
     assertThat(millisToWait(1)).isEqualTo(1_500);
   }
 
   @Test
-  void timeThatNobodyUsedIsNotSavedUp() {
+  void idleTimeDoesNotAccumulateCredit() {
     assertThat(millisToWait(1_000)).isZero();
     nanos.addAndGet(TimeUnit.HOURS.toNanos(1));
 

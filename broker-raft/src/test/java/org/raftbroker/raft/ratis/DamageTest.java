@@ -24,7 +24,8 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.storage.StoreException;
 
-/** Replicas whose files are damaged while the others continue. */
+/**  Tests replicas whose files are corrupted while the other replicas keep running.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("slow")
 class DamageTest {
@@ -38,7 +39,7 @@ class DamageTest {
   @TempDir Path directory;
 
   @Test
-  void aFlippedBitInTheLogMakesTheReplicaComeBackThroughTheOthers() throws Exception {
+  void rebuildsReplicaFromPeersAfterLogBitFlip() throws Exception {
     damageIsHealed(
         data -> {
           Path segment = newestSegment(data);
@@ -49,7 +50,7 @@ class DamageTest {
   }
 
   @Test
-  void aLogThatIsGoneIsNotBegunAgain() throws Exception {
+  void doesNotRecreateMissingLog() throws Exception {
     damageIsHealed(
         data -> {
           for (Path group : children(data.resolve("raft"))) {
@@ -59,7 +60,7 @@ class DamageTest {
   }
 
   @Test
-  void aDamagedVoteFileIsRestoredFromTheReplicasOwnRecord() throws Exception {
+  void restoresCorruptVoteFileFromTermRecord() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, NO_SNAPSHOTS)) {
       long id = cluster.node("n1").publish(ORDERS, "before").id(0);
       cluster.awaitSameHead(ORDERS, id);
@@ -77,11 +78,10 @@ class DamageTest {
     }
   }
 
-  /**
-   * In the past, other nodes answered such reads, and no node reported that the disk damages files.
-   */
+  /**  Regression test: other nodes served such reads, and no node reported that the disk was corrupting files.
+ */
   @Test
-  void aFlippedBitInTheStoreIsFoundByTheFirstReadAndHealed() throws Exception {
+  void detectsStoreBitFlipOnFirstReadAndRepairsIt() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {
       publishUntilSnapshots(cluster);
       cluster.stop("n3");
@@ -99,7 +99,7 @@ class DamageTest {
   }
 
   @Test
-  void damageThatNobodyReadsIsFoundByTheScrub() throws Exception {
+  void scrubDetectsCorruptionInUnreadData() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {
       publishUntilSnapshots(cluster);
       cluster.node("n2").ratis.scrub.check(0);
@@ -116,12 +116,10 @@ class DamageTest {
     }
   }
 
-  /**
-   * In the past, nodes sent snapshots without checking them first. The leader's damage spread to
-   * every replaced disk, until no node had the messages any more.
-   */
+  /**  Regression test: nodes sent snapshots without checking them first. The leader's corruption spread to every replaced disk, until no node had the messages any more.
+ */
   @Test
-  void damageDoesNotSpreadToReplacedDisks() throws Exception {
+  void corruptionDoesNotSpreadToReplacedDisks() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, MANY_SNAPSHOTS)) {
       publishUntilSnapshots(cluster);
       List<String> published = bodies(cluster.node("n1"));
@@ -157,7 +155,8 @@ class DamageTest {
     }
   }
 
-  /** Returns all nodes, with the damaged one last. */
+  /**  Returns all nodes, with the corrupt one last.
+ */
   private static List<String> inTurn(String last) {
     return Stream.concat(ThreeReplicas.IDS.stream().filter(id -> !id.equals(last)), Stream.of(last))
         .toList();
@@ -204,10 +203,8 @@ class DamageTest {
         .toList();
   }
 
-  /**
-   * Flips a bit in the largest table, which has the messages. The other tables are read at each
-   * start.
-   */
+  /**  Flips a bit in the largest SST file, which has the messages. The other files are read at each start.
+ */
   private static void flipABitInTheMessages(Path data) {
     Path largest =
         children(data.resolve("store/0")).stream()

@@ -23,7 +23,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void oneProcessAtATime() throws Exception {
+  void allowsOnlyOneProcessAtATime() throws Exception {
     String disk;
     try (DataDirectory first = DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)) {
       disk = first.disk();
@@ -38,7 +38,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void whoseItIsNeverChanges() throws Exception {
+  void rejectsChangeOfOwner() throws Exception {
     DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT).close();
 
     assertThatThrownBy(() -> DataDirectory.open(root, "other", "n1", 3, false, DiskConfig.DEFAULT))
@@ -52,7 +52,7 @@ class DataDirectoryTest {
         .isInstanceOf(IOException.class)
         .hasMessageContaining("cluster finalize");
     DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT)
-        .close(); // a refusal releases the directory
+        .close(); // a rejection releases the directory
   }
 
   @Test
@@ -96,7 +96,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void dataOfUnknownOriginIsRefused() throws Exception {
+  void rejectsDataOfUnknownOrigin() throws Exception {
     Files.createDirectories(root.resolve("raft"));
 
     assertThatThrownBy(() -> DataDirectory.open(root, "c", "n1", 3, false, DiskConfig.DEFAULT))

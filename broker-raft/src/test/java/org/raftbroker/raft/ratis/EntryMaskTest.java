@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class EntryMaskTest {
   @Test
-  void anEntryOfAnyLengthComesBackAsItWas() {
+  void entriesOfAnyLengthRoundTrip() {
     Random random = new Random(3);
     for (int length = 0; length < 100; length++) {
       byte[] entry = new byte[length];

@@ -19,12 +19,10 @@ class FollowerDownTest {
 
   @TempDir Path directory;
 
-  /**
-   * In the past, the thread that sends to such a follower never paused. With dozens of shards,
-   * these threads took the processor time that publishers needed.
-   */
+  /**  Regression test: the thread that sends to such a follower never paused. With dozens of shards, these threads took the CPU time that publishers needed.
+ */
   @Test
-  void aFollowerThatIsDownCostsItsLeaderLittle() throws Exception {
+  void downFollowerCostsLeaderLittleCpu() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       String before = cluster.awaitLeader(0);
       cluster.stop(before.equals("n1") ? "n2" : "n1");
@@ -39,7 +37,8 @@ class FollowerDownTest {
     }
   }
 
-  /** Returns the processor time of all threads that send the log to followers. */
+  /**  Returns the CPU time of all threads that send the log to followers.
+ */
   private static long senderNanos() {
     ThreadMXBean threads = ManagementFactory.getThreadMXBean();
     return Arrays.stream(threads.getThreadInfo(threads.getAllThreadIds()))

@@ -26,7 +26,8 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.storage.rocksdb.StoreRows;
 
-/** This build reads and repeats what each feature level wrote. See src/test/golden/README.md. */
+/**  Verifies that this build can read and reproduce the data written at each feature level. See src/test/golden/README.md.
+ */
 final class GoldenDataTest {
   private static final String CHANGED =
       "%s: released rules and rows change only with a new feature level";
@@ -50,7 +51,7 @@ final class GoldenDataTest {
     Path root = scratch.resolve("node");
     try (GoldenDirectory node = new GoldenDirectory(root, STORES)) {
       node.commit(log.entries());
-      // The store has not written its buffers yet, so this is what a crash would leave.
+      // The store has not flushed its write buffers yet, so this is what a crash would leave.
       Files.write(log.beside("killed"), GoldenDirectory.pack(root));
     }
     Files.write(log.beside("stopped"), GoldenDirectory.pack(root));
@@ -62,7 +63,7 @@ final class GoldenDataTest {
   }
 
   @Test
-  void eachLogGivesTheRecordedOutcomesRowsAndAnswers() throws IOException {
+  void eachLogReproducesRecordedOutcomesRowsAndResponses() throws IOException {
     for (int level : levels()) {
       for (GoldenLog log : logs(level)) {
         try (RocksShardStore store = STORES.open(Files.createTempDirectory(directory, "store"))) {
@@ -77,7 +78,7 @@ final class GoldenDataTest {
 
   @Test
   @Tag("integration")
-  void eachDirectoryOpensAndGivesTheRecordedAnswers() throws IOException {
+  void eachDirectoryOpensAndReturnsRecordedResponses() throws IOException {
     for (int level : levels()) {
       GoldenLog log = embedded(level);
       for (String end : List.of("stopped", "killed")) {

@@ -34,9 +34,7 @@ import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
-/**
- * A running node of one shard, on a data directory of the golden data. As text, a directory has a
- * line for each file: its name, and its content after gzip and Base64.
+/**  A running single-shard node on a golden data directory. The text form of a directory has one line per file: its name, and its gzipped, Base64-encoded content.
  */
 final class GoldenDirectory implements CommitObserver, AutoCloseable {
   private static final Pattern DISPOSABLE =
@@ -47,9 +45,8 @@ final class GoldenDirectory implements CommitObserver, AutoCloseable {
   private final RatisNode ratis;
   final ReplicatedShard shard;
 
-  /**
-   * Starts the node, and waits until it has applied its log. An empty directory begins a cluster.
-   */
+  /**  Starts the node, and waits until it has applied its log. An empty directory bootstraps a cluster.
+ */
   GoldenDirectory(Path root, RocksStores stores) throws IOException {
     int port = PortBlock.onePort();
     ForwardingPeers alone =

@@ -25,12 +25,14 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.StoreRows;
 
-/** A log of the golden data: one {@link LogEntry} a line, in protobuf's text format. */
+/**  A golden log file: one {@link LogEntry} per line, in protobuf text format.
+ */
 record GoldenLog(Path file) {
   private static final HexFormat HEX = HexFormat.of();
   private static final int ALL = 1_000_000;
 
-  /** Returns the file with this log's name and another ending. */
+  /**  Returns the file with this log's name and a different extension.
+ */
   Path beside(String ending) {
     return file.resolveSibling(file.getFileName().toString().replace(".txtpb", "." + ending));
   }
@@ -54,7 +56,8 @@ record GoldenLog(Path file) {
     return entries;
   }
 
-  /** Applies all entries. Returns a line for each: its outcomes, and a digest of all rows. */
+  /**  Applies all entries. Returns one line per entry: its outcomes, and a digest of all rows.
+ */
   List<String> replay(RocksShardStore store) throws IOException {
     List<String> lines = new ArrayList<>();
     for (Entry entry : entries()) {
@@ -81,7 +84,8 @@ record GoldenLog(Path file) {
         : outcome.toString();
   }
 
-  /** Returns what clients can learn from a store. */
+  /**  Returns the client-visible state of a store.
+ */
   static List<String> answers(ShardReader reader) {
     List<String> lines = new ArrayList<>();
     lines.add("cluster map " + reader.clusterMap().version());

@@ -18,7 +18,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 
-/** In the past, a leader stayed as long as it sent heartbeats, and every publish failed. */
+/**  Regression test: a leader kept its leadership as long as it sent heartbeats, even though every publish failed.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("slow")
 class LeadershipTest {
@@ -41,7 +42,7 @@ class LeadershipTest {
   }
 
   @Test
-  void aLeaderThatCannotApplyGivesWayUntilItCan() {
+  void leaderThatCannotApplyStepsDownUntilItRecovers() {
     ThreeReplicas.Node stuck = cluster.node("n1");
     stuck.applying.lock();
     try {
@@ -74,13 +75,13 @@ class LeadershipTest {
   }
 
   @Test
-  void aLeaderThatTheOthersCannotReachIsReplacedUntilTheyCan() {
+  void replacesUnreachableLeaderUntilItIsReachableAgain() {
     cluster.unreachable.add("n1");
 
     assertThat(cluster.node("n2").publish(ORDERS, "a").id(0)).isEqualTo(2);
     assertThat(cluster.node("n1").publish(ORDERS, "b").id(0)).isEqualTo(3);
     await()
-        .during(Duration.ofSeconds(12)) // longer than its rest
+        .during(Duration.ofSeconds(12)) // longer than its backoff
         .atMost(PATIENCE)
         .until(() -> !shard("n1").leads());
 
@@ -89,7 +90,7 @@ class LeadershipTest {
   }
 
   @Test
-  void nodesThatReachNoLeaderSaySoAndKeepTheOneThatTheyHave() {
+  void nodesThatCannotReachAnyLeaderReportItAndKeepCurrentLeader() {
     long term = shard("n1").status().term();
     cluster.unreachable.addAll(ThreeReplicas.IDS);
 

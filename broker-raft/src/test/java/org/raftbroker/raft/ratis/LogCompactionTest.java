@@ -22,7 +22,8 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 
-/** In the past, only new messages freed the disk space of deleted ones. */
+/**  Regression test: the disk space of deleted messages was reclaimed only when new messages were published.
+ */
 @Tag("slow")
 class LogCompactionTest {
   private static final int MIB = 1 << 20;
@@ -30,7 +31,8 @@ class LogCompactionTest {
   private static final Subject KEPT = new Subject("kept");
   private static final Subject ORDERS = new Subject("orders");
 
-  /** What stays of the log, and the kept message. */
+  /**  The size of the remaining log and the retained message.
+ */
   private static final long EMPTY_BYTES = 12 * MIB;
 
   @TempDir Path directory;
@@ -57,7 +59,8 @@ class LogCompactionTest {
     }
   }
 
-  /** In the past, 2,000 entries stayed, whatever their size. */
+  /**  Regression test: 2,000 entries were retained regardless of their size.
+ */
   @Test
   void theLogBeforeASnapshotIsBoundedInBytes() throws IOException {
     RaftConfig often =
@@ -70,7 +73,8 @@ class LogCompactionTest {
     }
   }
 
-  /** In the past, a replica took snapshots more often the more shards other nodes had. */
+  /**  Regression test: a replica took snapshots more often the more shards other nodes had.
+ */
   @Test
   void shardsOfOtherNodesDoNotShortenTheLog() throws IOException {
     RaftConfig tight =
@@ -118,7 +122,8 @@ class LogCompactionTest {
         .until(() -> ThreeReplicas.IDS.stream().allMatch(id -> bytes(id, "") < EMPTY_BYTES));
   }
 
-  /** Returns the size of a node's files whose names begin so; hard links count once. */
+  /**  Returns the size of a node's files with the given name prefix; hard links count once.
+ */
   private long bytes(String node, String prefix) {
     Map<Object, Long> sizes = new HashMap<>();
     try (Stream<Path> all = Files.walk(directory.resolve(node))) {

@@ -34,7 +34,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void anUnfinishedEndIsCutOff() throws IOException {
+  void truncatesTornTail() throws IOException {
     closed(0, 5);
     LogSegment open = new LogSegment(5, 3, 600);
     byte[] torn = open.bytes.clone();
@@ -48,7 +48,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void reservedSpaceIsCutOff() throws IOException {
+  void truncatesPreallocatedSpace() throws IOException {
     LogSegment open = new LogSegment(0, 3, 600);
     Files.write(current.resolve("log_inprogress_0"), open.bytes);
 
@@ -58,7 +58,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void damageIsLeftForRatisToRefuse() throws IOException {
+  void leavesCorruptionForRatisToReject() throws IOException {
     LogSegment open = new LogSegment(0, 3, 600);
     byte[] damaged = open.bytes.clone();
     damaged[open.starts.get(1) + 20] ^= 4;
@@ -72,7 +72,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void aCompleteFileGetsItsNameBack() throws IOException {
+  void redoesLostRenameOfCompleteSegment() throws IOException {
     LogSegment first = new LogSegment(0, 5, 100);
     Files.write(current.resolve("log_inprogress_0"), first.bytes);
     Files.write(current.resolve("log_inprogress_5"), new LogSegment(5, 2, 100).bytes);
@@ -84,7 +84,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void whatASnapshotHasMayBeMissing() throws IOException {
+  void toleratesMissingEntriesCoveredBySnapshot() throws IOException {
     closed(0, 5);
     closed(10, 5);
     LogFiles files = new LogFiles(group);
@@ -96,7 +96,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void whatNoSnapshotHasMayNotBeMissing() throws IOException {
+  void rejectsMissingEntriesNotCoveredBySnapshot() throws IOException {
     closed(0, 5);
     closed(10, 5);
 
@@ -106,7 +106,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void aLogThatLacksWhatTheStoreHasIsDamaged() throws IOException {
+  void logBehindStoreIsCorrupt() throws IOException {
     closed(0, 5);
     LogFiles files = new LogFiles(group);
     files.repair(NO_SNAPSHOT);
@@ -118,7 +118,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void aGapBetweenStoreAndLogIsDamage() throws IOException {
+  void gapBetweenStoreAndLogIsCorruption() throws IOException {
     closed(10, 5);
     LogFiles files = new LogFiles(group);
     files.repair(5);
@@ -164,7 +164,7 @@ final class LogFilesTest {
   }
 
   @Test
-  void theLogIsDroppedInStepsThatGrowWithIt() throws IOException {
+  void purgeStepSizeGrowsWithLogSize() throws IOException {
     for (int first = 0; first < 600; first += 2) {
       closed(first, 2);
     }

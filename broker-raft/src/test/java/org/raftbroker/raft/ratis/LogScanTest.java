@@ -11,7 +11,7 @@ class LogScanTest {
   private static final int SECTOR = 512;
 
   @Test
-  void aWholeLogHasAllItsEntries() {
+  void findsAllEntriesInIntactLog() {
     LogSegment segment = new LogSegment(7, 3, 100);
 
     assertThat(LogScan.of(segment.bytes)).isEqualTo(new LogScan(3, 4, segment.end(), Ending.WHOLE));
@@ -19,13 +19,13 @@ class LogScanTest {
   }
 
   @Test
-  void aFileOfWhichNothingWasWrittenIsTorn() {
+  void unwrittenFileIsTorn() {
     assertThat(LogScan.of(new byte[0])).isEqualTo(new LogScan(0, 0, 0, Ending.TORN));
     assertThat(LogScan.of(new byte[32 * SECTOR])).isEqualTo(new LogScan(0, 0, 0, Ending.TORN));
   }
 
   @Test
-  void anEntryCutAtAnyOfItsBytesIsTorn() {
+  void entryTruncatedAtAnyOffsetIsTorn() {
     LogSegment whole = new LogSegment(7, 3, 100);
     for (int entry = 0; entry < 3; entry++) {
       int start = whole.starts.get(entry);
@@ -33,7 +33,7 @@ class LogScanTest {
       for (int cut = start + 1; cut < next; cut++) {
         byte[] torn = whole.bytes.clone();
         Arrays.fill(torn, cut, torn.length, (byte) 0);
-        // The entry itself may end with zeros. If only zeros are missing, it is whole.
+        // The entry itself may end with zeros. If only zeros are missing, it is complete.
         boolean isWhole = Arrays.equals(torn, 0, next, whole.bytes, 0, next);
         LogScan scan = LogScan.of(torn);
         assertThat(scan.ending())
@@ -45,7 +45,7 @@ class LogScanTest {
   }
 
   @Test
-  void aFlippedBitAnywhereIsDamage() {
+  void detectsAnyBitFlipAsCorruption() {
     LogSegment whole = new LogSegment(7, 3, 100);
     int last = whole.end() - 1;
     while (whole.bytes[last] == 0) {
@@ -63,12 +63,10 @@ class LogScanTest {
     }
   }
 
-  /**
-   * In the past, a power failure during an fsync of several entries put replicas out of service.
-   * Pages reach the disk in any order, so entries that were never acknowledged may have holes.
-   */
+  /**  Regression test: a power failure during an fsync of several entries put replicas out of service. Pages reach the disk in any order, so entries that were never acknowledged may have holes.
+ */
   @Test
-  void anySectorsMissingBehindTheLastFsyncLeaveWhatWasFsynced() {
+  void preservesFsyncedEntriesWhenLaterSectorsAreMissing() {
     Random random = new Random(7);
     for (int round = 0; round < 3_000; round++) {
       LogSegment whole = new LogSegment(7, 12, random.nextInt(1, 1_500));

@@ -30,7 +30,7 @@ class LogSenderTest {
   @TempDir Path directory;
 
   @Test
-  void followersHearOfACommitWithoutAnotherEntry() throws Exception {
+  void followersLearnCommitIndexWithoutAnotherEntry() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       ThreeReplicas.Node leader = cluster.node(cluster.awaitLeader(0));
       leader.publish(ORDERS, "first");
@@ -42,26 +42,24 @@ class LogSenderTest {
         long acknowledged = System.nanoTime();
         for (ThreeReplicas.Node node : cluster.running()) {
           while (!node.appliedIds.contains((long) id)) {
-            LockSupport.parkNanos(200_000); // leaves the processor to the replicas
+            LockSupport.parkNanos(200_000); // yields the CPU to the replicas
           }
         }
         delays.add(Duration.ofNanos(System.nanoTime() - acknowledged));
       }
 
       assertThat(leader.shard(0).status().commitIndex() - before)
-          .isBetween((long) PUBLISHES, PUBLISHES + 5L); // includes some of the nodes' own
+          .isBetween((long) PUBLISHES, PUBLISHES + 5L); // includes a few internal entries
       Collections.sort(delays);
       // Heartbeats come every 350 ms, so waiting for one would take half of that on average.
       assertThat(delays.get(PUBLISHES / 2)).isLessThan(Duration.ofMillis(100));
     }
   }
 
-  /**
-   * A snapshot may remove a file of the log while it is being sent. In the past, the follower was
-   * then sent nothing more.
-   */
+  /**  A snapshot may remove a log segment while it is being sent. Previously, the follower was then sent nothing more.
+ */
   @Test
-  void aFollowerCatchesUpAfterAFileOfTheLogCouldNotBeRead() throws Exception {
+  void followerCatchesUpAfterSegmentReadFailure() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SMALL_FILES)) {
       await().atMost(ThreeReplicas.PATIENCE).until(() -> cluster.awaitLeader(0).equals("n1"));
       cluster.stop("n3");
@@ -86,7 +84,8 @@ class LogSenderTest {
     }
   }
 
-  /** Returns a file in the middle of a node's log, which has one group. */
+  /**  Returns a segment from the middle of the log of a node that has one Raft group.
+ */
   private static Path middleOfTheLog(Path node) throws IOException {
     try (Stream<Path> groups = Files.list(node.resolve("raft"))) {
       List<LogFiles.Segment> segments = new LogFiles(groups.findFirst().orElseThrow()).segments();

@@ -31,7 +31,8 @@ import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.storage.rocksdb.StoreRows;
 
-/** Splits the stores of the golden data, which have every kind of row. */
+/**  Splits the golden stores, which contain every row type.
+ */
 class PruningTest {
   /** The kinds of rows that belong to one subject and never expire. */
   private static final String OF_SUBJECTS = "SNGVDTMRrYEF";
@@ -40,7 +41,7 @@ class PruningTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"embedded", "archived"})
-  void theHalvesTogetherHaveExactlyWhatTheWholeHad(String log) throws IOException {
+  void splitHalvesTogetherContainExactlyTheOriginalData(String log) throws IOException {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         RocksShardStore parent = stores.open(directory.resolve("parent"))) {
       new GoldenLog(Path.of("src/test/golden/level-1", log + ".txtpb")).replay(parent);
@@ -69,7 +70,7 @@ class PruningTest {
   }
 
   @Test
-  void pruningContinuesWhereItWasAfterARestart() throws IOException {
+  void pruningResumesAfterRestart() throws IOException {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1)) {
       List<Subject> subjects =
           IntStream.range(0, 2_500).mapToObj(i -> new Subject("orders." + i)).toList();
@@ -115,7 +116,8 @@ class PruningTest {
         .toList();
   }
 
-  /** Returns what the stores' lists have about single subjects. */
+  /**  Returns the per-subject entries in the stores' listings.
+ */
   private static List<String> listed(RocksShardStore... stores) {
     List<String> lines = new ArrayList<>();
     for (RocksShardStore store : stores) {

@@ -22,7 +22,8 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Two leaders send entries at the same moment. The server only counts the requests it has. */
+/**  Tests two leaders that send entries concurrently. The server only counts its in-flight requests.
+ */
 @Tag("integration")
 final class RaftRequestHandlerTest {
   private static final byte[] REQUEST = requestFor(RaftGroupId.randomId());
@@ -42,7 +43,7 @@ final class RaftRequestHandlerTest {
           request -> request.getLeader());
 
   @Test
-  void aNewLeadersRequestWaitsUntilThatOfTheOldOneIsWritten() throws Exception {
+  void newLeaderRequestWaitsForOldLeaderWrite() throws Exception {
     FutureTask<byte[]> old = new FutureTask<>(this::append);
     new Thread(old, "old leader").start();
     Awaitility.await().until(() -> arrived.get() == 1);
@@ -59,9 +60,10 @@ final class RaftRequestHandlerTest {
     assertThat(arrived).hasValue(2);
   }
 
-  /** In the past, the leader waited for the answer for ever. */
+  /**  Regression test: the leader waited for the response forever.
+ */
   @Test
-  void aLogThatClosesBeforeItHasWrittenIsReported() {
+  void failsPendingWriteWhenLogCloses() {
     alive = false;
 
     assertThatThrownBy(this::append)
@@ -69,9 +71,10 @@ final class RaftRequestHandlerTest {
         .hasMessageContaining("closed before the entries were written");
   }
 
-  /** A snapshot that arrived during a replica's start made the start fail. */
+  /**  Regression test: a snapshot that arrived while a replica was starting made the startup fail.
+ */
   @Test
-  void aGroupThatIsStartingIsGivenNeitherEntriesNorASnapshot() {
+  void startingGroupRejectsEntriesAndSnapshots() {
     started = false;
 
     for (RaftMethod method : List.of(RaftMethod.APPEND, RaftMethod.INSTALL)) {
@@ -81,7 +84,7 @@ final class RaftRequestHandlerTest {
   }
 
   @Test
-  void aRequestInTheNameOfAnotherNodeIsRefused() {
+  void rejectsRequestImpersonatingAnotherNode() {
     for (RaftMethod method :
         List.of(RaftMethod.APPEND, RaftMethod.INSTALL, RaftMethod.VOTE, RaftMethod.TIMEOUT_NOW)) {
       assertThatThrownBy(() -> answers.answer("n2", method.number, REQUEST))

@@ -29,7 +29,7 @@ class RaftSettingsTest {
   }
 
   @Test
-  void anySettingThatWeakensThePromiseIsRefusedByName() {
+  void rejectsEachUnsafeSettingByName() {
     for (Entry<String, String> unsafe : UNSAFE.entrySet()) {
       RaftProperties properties = settings();
       properties.set(unsafe.getKey(), unsafe.getValue());
@@ -41,7 +41,7 @@ class RaftSettingsTest {
   }
 
   @Test
-  void aTemporaryDirectoryIsRefused() {
+  void rejectsTemporaryDirectory() {
     RaftProperties properties = settings();
     RaftServerConfigKeys.setStorageDir(properties, RaftServerConfigKeys.STORAGE_DIR_DEFAULT);
 
@@ -50,7 +50,7 @@ class RaftSettingsTest {
   }
 
   @Test
-  void logsOfManyShardsHaveSmallerFilesAndNoMoreMemory() {
+  void shrinksSegmentsToBoundMemoryWithManyShards() {
     assertThat(segmentBytes(16)).isEqualTo(1 << 20);
     assertThat(segmentBytes(64)).isEqualTo(256 << 10);
     // Each shard has an open and a closed file in memory, and small entries take three times their
@@ -59,9 +59,10 @@ class RaftSettingsTest {
         .isLessThanOrEqualTo(RaftConfig.DEFAULT.logMemoryBytes());
   }
 
-  /** In the past, 200,000 small entries of each of nine shards filled the heap of a node. */
+  /**  Regression test: 200,000 small entries of each of nine shards filled the heap of a node.
+ */
   @Test
-  void logsOfManyShardsRememberNoMoreEntries() {
+  void boundsTotalLogEntriesWithManyShards() {
     assertThat(RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, 1)).isEqualTo(200_000);
     assertThat(9 * RaftSettings.snapshotEveryEntries(RaftConfig.DEFAULT, 9)).isLessThan(230_000);
   }

@@ -39,7 +39,7 @@ class RatisNodeTest {
   @TempDir Path directory;
 
   @Test
-  void everyNodeGivesTheNextIdAndReadsWhatAnotherPublished() throws Exception {
+  void publishesOnAnyNodeGetConsecutiveIdsAndAreReadableOnOthers() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 2, QUICK)) {
       assertThat(cluster.node("n1").publish(ORDERS, "a", "b").id(1)).isEqualTo(2);
       assertThat(cluster.node("n2").publish(ORDERS, "c").id(0)).isEqualTo(3);
@@ -53,7 +53,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void aReplicaThatCouldNotStartIsStartedOnceItCan() throws Exception {
+  void retriesFailedReplicaStartup() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       cluster.node("n1").publish(ORDERS, "a");
       cluster.awaitSameHead(ORDERS, 1);
@@ -74,10 +74,8 @@ class RatisNodeTest {
     }
   }
 
-  /**
-   * In the past, one thread restarted such a replica while another thread considered it missing and
-   * deleted its files, every ten seconds.
-   */
+  /**  Regression test: one thread restarted such a replica while another thread considered it missing and deleted its files, every ten seconds.
+ */
   @Test
   void replicasThatCannotStartKeepTheirFiles() throws Exception {
     int shards = 6;
@@ -104,13 +102,11 @@ class RatisNodeTest {
     }
   }
 
-  /**
-   * Ratis completes answers under locks that a leader needs to step down. If a caller requests the
-   * next barrier directly in such a callback, it waits forever, and blocks the replica.
-   */
+  /**  Ratis completes futures under locks that a leader needs to step down. If a caller requests the next barrier directly in such a callback, it waits forever, and blocks the replica.
+ */
   @Test
   @Timeout(120)
-  void barriersDoNotHoldUpALeaderThatStepsDown() throws Exception {
+  void readBarriersDoNotBlockLeaderStepDown() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       AtomicBoolean stopped = new AtomicBoolean();
       List<Thread> readers = new ArrayList<>();
@@ -143,7 +139,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void fetchTellsWhyAMessageIsNotThere() throws Exception {
+  void fetchReportsWhyMessageIsMissing() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       ThreeReplicas.Node node = cluster.node("n2");
       assertThat(node.shard(0).reserve(ORDERS, 3).join()).isEqualTo(3);
@@ -156,7 +152,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void acknowledgedMessagesSurviveTheLeaderAndARestartOfAll() throws Exception {
+  void acknowledgedMessagesSurviveLeaderFailureAndFullRestart() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publishMany(cluster.node("n1"), "before", 500);
       String leader = cluster.awaitLeader(0);
@@ -181,7 +177,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void aFollowerThatTheLogNoLongerReachesIsRebuiltFromASnapshot() throws Exception {
+  void rebuildsFollowerFromSnapshotAfterLogPurge() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publishMany(cluster.node("n1"), "early", 50);
       String follower = anyFollower(cluster);
@@ -212,7 +208,7 @@ class RatisNodeTest {
   }
 
   @Test
-  void withoutAMajorityPublishesAreRefusedAndGoOnAfterwards() throws Exception {
+  void rejectsPublishesWithoutQuorumAndResumesAfterwards() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       cluster.node("n1").publish(ORDERS, "a");
       cluster.stop("n2");

@@ -10,7 +10,8 @@ import java.util.Properties;
 import org.apache.ratis.server.RaftServer;
 import org.junit.jupiter.api.Test;
 
-/** Stops an upgrade of Ratis until our overrides of its internals were reviewed. */
+/**  Blocks a Ratis upgrade until our overrides of its internals have been reviewed.
+ */
 class RatisVersionTest {
   private static final String POM = "/META-INF/maven/org.apache.ratis/ratis-server/pom.properties";
 

@@ -27,7 +27,8 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicaStatus.Role;
 
-/** Replicas that arrive, leave or lose their disks while the others continue. */
+/**  Tests replicas that join, leave or lose their disks while the other replicas keep running.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("slow")
 class ReplicaMovesTest {
@@ -39,7 +40,7 @@ class ReplicaMovesTest {
   @TempDir Path directory;
 
   @Test
-  void aReplicaMovesFromOneNodeToAnotherWithAllThatItHas() throws Exception {
+  void movesReplicaWithAllItsDataToAnotherNode() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.start("n4");
@@ -61,7 +62,7 @@ class ReplicaMovesTest {
   }
 
   @Test
-  void aNodeThatCameLaterCountsAfterARestartOfAll() throws Exception {
+  void addedNodeRemainsVoterAfterFullRestart() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.start("n4");
@@ -82,7 +83,7 @@ class ReplicaMovesTest {
   }
 
   @Test
-  void aVoterWhoseDiskIsReplacedByAnEmptyOneDoesNotVoteBeforeItHasEverything() throws Exception {
+  void voterWithReplacedDiskDoesNotVoteUntilCaughtUp() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.place(List.of(ThreeReplicas.IDS));
@@ -124,7 +125,7 @@ class ReplicaMovesTest {
   }
 
   @Test
-  void aReplicaOnADeadNodeIsReplacedWithoutIt() throws Exception {
+  void replacesReplicaOfDeadNode() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.stop("n2");
@@ -133,18 +134,16 @@ class ReplicaMovesTest {
       cluster.place(List.of(List.of("n1", "n3", "n4")));
 
       cluster.awaitVoters(0, "n1", "n3", "n4");
-      cluster.start("n2"); // it missed the change, and finds out that it has no vote any more
+      cluster.start("n2"); // it missed the change, and discovers that it is no longer a voter
       cluster.awaitVoters(0, "n1", "n3", "n4");
       publishMore(cluster, "n1");
     }
   }
 
-  /**
-   * In the past, such a replica never came back, because no node tells a replica that its vote was
-   * removed while it was down.
-   */
+  /**  Regression test: such a replica never came back, because no node tells a replica that it was removed from the voters while it was down.
+ */
   @Test
-  void aMemberThatWasDrainedAndActivatedWhileDeadComesBack() throws Exception {
+  void memberDrainedAndReactivatedWhileDownRejoins() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.stop("n2");
@@ -161,12 +160,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**
-   * In the past, the log of such a replica was not repaired after a crash. The replica never
-   * started again, but still counted as a voter.
-   */
+  /**  Regression test: the log of such a replica was not repaired after a crash. The replica never started again, but still counted as a voter.
+ */
   @Test
-  void aReplicaThatCrashesOnItsWayInGoesOn() throws Exception {
+  void replicaResumesCatchUpAfterCrash() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.place(List.of(ThreeReplicas.IDS));
@@ -183,12 +180,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**
-   * After a power failure while replicas arrive. In the past, they waited for a leader, which could
-   * not be elected without their votes.
-   */
+  /**  Regression test: after a power failure during catch-up, the new replicas waited for a leader, which could not be elected without their votes.
+ */
   @Test
-  void replicasOnTheirWayInHelpToElectALeader() throws Exception {
+  void joiningReplicasParticipateInLeaderElection() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, QUICK)) {
       publish(cluster, "before");
       cluster.place(List.of(ThreeReplicas.IDS));
@@ -209,12 +204,10 @@ class ReplicaMovesTest {
     }
   }
 
-  /**
-   * In the past, a replica counted as soon as others reported it as a voter, no matter what it
-   * lacked.
-   */
+  /**  Regression test: a replica was considered caught up as soon as others reported it as a voter, regardless of its lag.
+ */
   @Test
-  void aReplicaHasArrivedWhenItHasWhatWasPublishedAndNotBefore() throws Exception {
+  void catchUpCompletesOnlyWhenReplicaHasAllPublishedMessages() throws Exception {
     RaftConfig slow =
         new RaftConfig(Duration.ofMillis(400), 4 << 20, 96 << 20, 1 << 30, 1 << 30, 10, 8 << 20);
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, slow)) {
@@ -231,7 +224,7 @@ class ReplicaMovesTest {
 
       cluster.start("n3");
 
-      // The mark is removed first. Until the replica serves, its head is 0.
+      // The marker is removed first. Until the replica is serving, its head is 0.
       var shard = cluster.node("n3").ratis.shards().of(ORDERS);
       await().atMost(ThreeReplicas.PATIENCE).until(shard::servesHere);
       assertThat(shard.headHere(ORDERS)).isEqualTo(20);
@@ -248,19 +241,17 @@ class ReplicaMovesTest {
               .orElseThrow();
       LogScan scan = LogScan.of(Files.readAllBytes(open));
       try (FileChannel log = FileChannel.open(open, StandardOpenOption.WRITE)) {
-        // The beginning of an entry of 300 bytes.
+        // The start of a 300-byte entry.
         log.write(ByteBuffer.wrap(new byte[] {(byte) 0xac, 2, 8, 1, 16, 7, 26, 9}), scan.end());
       }
     }
   }
 
-  /**
-   * In the past, each new snapshot deleted the one that was being sent, and the log entries after
-   * it.
-   */
+  /**  Regression test: each new snapshot deleted the one that was being sent, and the log entries after it.
+ */
   @Test
-  void aReplicaArrivesWhileClientsPublishMoreThanASnapshotHolds() throws Exception {
-    // Faster than the clients publish, otherwise the replica never arrives; but so slow that ten
+  void replicaCatchesUpWhilePublishesTriggerNewSnapshots() throws Exception {
+    // Faster than the clients publish, otherwise the replica never catches up; but so slow that ten
     // snapshots are taken during the transfer.
     int catchUpBytesPerSecond = 32 << 20;
     RaftConfig slow =
@@ -291,7 +282,7 @@ class ReplicaMovesTest {
   }
 
   @Test
-  void whatAReplicaIsSentOnItsWayInIsHeldBack() throws Exception {
+  void throttlesCatchUpTraffic() throws Exception {
     RaftConfig slow =
         new RaftConfig(Duration.ofMillis(400), 4 << 20, 96 << 20, 1 << 30, 1 << 30, 10, 8 << 20);
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, slow)) {
@@ -305,7 +296,7 @@ class ReplicaMovesTest {
       cluster.place(List.of(List.of("n2", "n3", "n4")));
       cluster.awaitVoters(0, "n2", "n3", "n4");
 
-      // The first part passes without a delay, but each later part waits for those before it.
+      // The first chunk is not delayed, but each later chunk waits for the preceding chunks.
       assertThat(Duration.ofNanos(System.nanoTime() - begin)).isGreaterThan(Duration.ofSeconds(1));
     }
   }

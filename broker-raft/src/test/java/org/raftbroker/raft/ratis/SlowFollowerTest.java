@@ -18,10 +18,8 @@ class SlowFollowerTest {
   private static final int MIB = 1 << 20;
   private static final int PUBLISHES = 100;
 
-  /**
-   * Each node keeps two files of 4 MiB in memory. The long timeout makes elections rare: a leader
-   * that cannot apply entries could not answer.
-   */
+  /**  Each node keeps two files of 4 MiB in memory. The long timeout makes elections rare: a leader that cannot apply entries could not respond.
+ */
   private static final RaftConfig CALM =
       new RaftConfig(Duration.ofSeconds(3), 4 << 20, 96 << 20, 256 << 20, 200_000, 2_000, 64 << 20);
 
@@ -32,7 +30,7 @@ class SlowFollowerTest {
    * store.
    */
   @Test
-  void whatAFollowerHasNotAppliedWaitsOnItsDisk() throws Exception {
+  void followerKeepsUnappliedEntriesOnDisk() throws Exception {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, CALM)) {
       // Wait until n1 leads. Otherwise leadership would move to n1 later, even if n1 cannot apply
       // entries.

@@ -19,8 +19,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.raft.command.Command.SplitShard;
 
-/**
- * Splits with real Raft groups, for what the simulator does not have: files, votes and snapshots.
+/**  Tests splits with real Raft groups, to cover what the simulator lacks: files, votes and snapshots.
  */
 @Tag("integration")
 class SplitsTest {
@@ -35,7 +34,7 @@ class SplitsTest {
   private long rounds;
 
   @Test
-  void aFollowerThatWasDownAcrossASplitAndASnapshotReturns() throws IOException {
+  void followerRejoinsAfterMissingSplitAndSnapshot() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
       publish(cluster, "n3");
       cluster.stop("n3");
@@ -71,7 +70,7 @@ class SplitsTest {
   }
 
   @Test
-  void aFollowerThatIsOnlyBehindMakesItsOwnCopyAndKeepsItAcrossRestarts() throws IOException {
+  void laggingFollowerClonesChildLocallyAndKeepsItAcrossRestarts() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       publish(cluster, "n3");
       cluster.stop("n3");
@@ -94,7 +93,7 @@ class SplitsTest {
   }
 
   @Test
-  void theEntryStaysInTheLogUntilTheNewShardRuns() throws IOException {
+  void retainsSplitEntryUntilChildShardIsRunning() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, SHORT_LOG)) {
       // Only n1 makes a copy, as if the others had failed first. The parent still has a majority.
       cluster.propose(
@@ -118,7 +117,7 @@ class SplitsTest {
   }
 
   @Test
-  void aNewDiskDoesNotMakeACopyThatHasForgottenItsVotes() throws IOException {
+  void replacedDiskDoesNotCloneChildWithoutItsEarlierVotes() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       publish(cluster, "n3");
       cluster.split(HashRange.ALL);
@@ -139,7 +138,7 @@ class SplitsTest {
   }
 
   @Test
-  void aMessageForTheWrongShardIsRefusedAndNotTakenForAnotherSplit() throws IOException {
+  void rejectsMisroutedMessageWithoutAssumingAnotherSplit() throws IOException {
     try (ThreeReplicas cluster = new ThreeReplicas(directory, 1, RaftConfig.DEFAULT)) {
       cluster.split(HashRange.ALL);
       Subject kept =

@@ -12,7 +12,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The file from which Ratis reads its term, after every kind of damage. */
+/**  Tests recovery of Ratis' term file from every kind of corruption.
+ */
 class TermRecordTest {
   @TempDir Path directory;
   private Path record;
@@ -31,14 +32,14 @@ class TermRecordTest {
   }
 
   @Test
-  void aTermThatWentBackIsRestoredWithoutAVote() throws IOException {
+  void restoresRegressedTermWithoutAVote() throws IOException {
     assertThat(restored("#\nterm=11\nvotedFor=n2\n", 0))
         .contains("term=12")
         .contains("votedFor=\n");
   }
 
   @Test
-  void whatIsNoTextAnyMoreIsRestored() throws IOException {
+  void restoresFileContainingBinaryGarbage() throws IOException {
     Files.write(ratisFile, new byte[] {'t', 'e', (byte) 0xf2, 'm', '='});
     new TermRecord(record).restore(directory.resolve("group"), 0);
 
@@ -52,7 +53,7 @@ class TermRecordTest {
   }
 
   @Test
-  void aDamagedRecordIsWrittenAgainFromWhatRatisHas() throws IOException {
+  void rewritesCorruptRecordFromRatisMetadata() throws IOException {
     Files.writeString(record, Files.readString(record).replace("term=12", "term=92"));
 
     assertThat(restored("term=13\nvotedFor=n2\n", 0)).contains("term=13");
@@ -60,7 +61,7 @@ class TermRecordTest {
   }
 
   @Test
-  void withBothDamagedTheReplicaMustNotVote() throws IOException {
+  void replicaMustNotVoteIfBothTermFilesAreCorrupt() throws IOException {
     Files.write(record, new byte[0]);
 
     assertThatThrownBy(() -> restored("", 0)).isInstanceOf(CorruptedFileException.class);

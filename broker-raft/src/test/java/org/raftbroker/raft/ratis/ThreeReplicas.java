@@ -71,7 +71,8 @@ final class ThreeReplicas implements AutoCloseable {
   private final Set<String> bootstrapped = new HashSet<>();
   private @Nullable ClusterMap map;
 
-  /** Nodes that answer no call of another node, except those of Raft. */
+  /**  Nodes that do not respond to peer calls, except for Raft RPCs.
+ */
   final Set<String> unreachable = ConcurrentHashMap.newKeySet();
 
   ThreeReplicas(Path root, int shards, RaftConfig raft) throws IOException {
@@ -113,7 +114,8 @@ final class ThreeReplicas implements AutoCloseable {
     running().forEach(node -> node.ratis.follow(map));
   }
 
-  /** Commits the split of a range, whichever of its replicas are up. */
+  /**  Commits the split of a range, regardless of which replicas are up.
+ */
   void split(HashRange range) {
     Map<String, String> voters = new TreeMap<>(addressById);
     voters.keySet().retainAll(IDS);
@@ -167,7 +169,8 @@ final class ThreeReplicas implements AutoCloseable {
     return List.copyOf(nodeById.values());
   }
 
-  /** Waits until a node leads the shard, and returns its id. */
+  /**  Waits until a node leads the shard, and returns its ID.
+ */
   String awaitLeader(int shard) {
     return await()
         .atMost(PATIENCE)
@@ -181,10 +184,8 @@ final class ThreeReplicas implements AutoCloseable {
             id -> !id.isEmpty());
   }
 
-  /**
-   * Commits a command that only a leader may propose. If the leader changes meanwhile, the next one
-   * proposes it again, as in a node.
-   */
+  /**  Commits a command that only a leader may propose. If the leader changes meanwhile, the new leader proposes it again, as a real node would.
+ */
   void propose(int shard, Command command) {
     await()
         .atMost(PATIENCE)

@@ -20,7 +20,7 @@ class AuthenticatedServerSocketTest {
 
   /** An exception on any thread ends the wait. */
   @Test
-  void aConnectionMayArriveWhileItCloses() {
+  void toleratesIncomingConnectionDuringClose() {
     AtomicInteger rounds = new AtomicInteger();
 
     await()
@@ -40,7 +40,7 @@ class AuthenticatedServerSocketTest {
   }
 
   @Test
-  void aConnectionThatNobodyAcceptedIsClosedWithIt() throws IOException {
+  void closeAlsoClosesUnacceptedConnections() throws IOException {
     try (Socket client = new AuthenticatedSocket(N1)) {
       try (ServerSocket server = new AuthenticatedServerSocket(N1)) {
         server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));

@@ -46,7 +46,7 @@ class RpcServerTest {
   }
 
   @Test
-  void anotherClusterIdIsRefusedAsSoonAsTheOwnIsKnown() throws IOException {
+  void rejectsForeignClusterIdOnceLocalIdIsKnown() throws IOException {
     NodeCredentials survivor = new NodeCredentials("test", "n2", null).withClusterId(() -> "old");
     try (RpcConnection earlier = RpcConnection.open("n1", address, survivor)) {
       var unused = earlier.call(ECHO, new byte[0], () -> {}); // awaits the server's handshake
@@ -81,7 +81,7 @@ class RpcServerTest {
   }
 
   @Test
-  void answersOneCallAfterTheOtherAlsoAfterARefusal() throws IOException {
+  void servesSequentialCallsEvenAfterAnError() throws IOException {
     try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
       assertThat(connection.call(ECHO, new byte[] {1, 2}, () -> {})).containsExactly(1, 2);
       assertThatThrownBy(() -> connection.call(REFUSE, new byte[0], () -> {}))
@@ -92,7 +92,7 @@ class RpcServerTest {
   }
 
   @Test
-  void aSlowAnswerIsWaitedForBecauseTheOtherEndGivesSignsOfLife() throws IOException {
+  void keepalivesPreventTimeoutOfSlowCall() throws IOException {
     AtomicInteger signs = new AtomicInteger();
 
     try (RpcConnection connection = RpcConnection.open("n1", address, N1)) {
@@ -101,7 +101,7 @@ class RpcServerTest {
               WAIT,
               new byte[] {7},
               () -> {
-                if (signs.incrementAndGet() == 6) { // a silent call would have failed by now
+                if (signs.incrementAndGet() == 6) { // without keepalives, the call would have failed
                   slow.countDown();
                 }
               });
@@ -111,7 +111,7 @@ class RpcServerTest {
   }
 
   @Test
-  void whoeverClosesTheConnectionEndsTheCall() throws Exception {
+  void closingConnectionAbortsCall() throws Exception {
     RpcConnection connection = RpcConnection.open("n1", address, N1);
     CountDownLatch waits = new CountDownLatch(1);
     CompletableFuture<byte[]> call =
@@ -131,7 +131,7 @@ class RpcServerTest {
   }
 
   @Test
-  void anotherClusterIsRefusedAndWhatIsTooLargeEndsTheConnection() throws IOException {
+  void rejectsForeignClusterAndDisconnectsOnOversizedRequest() throws IOException {
     NodeCredentials foreign = new NodeCredentials("other", "n2", null);
 
     assertThatThrownBy(() -> RpcConnection.open("n1", address, foreign))
@@ -144,12 +144,10 @@ class RpcServerTest {
     assertThat(asked).hasValue(0);
   }
 
-  /**
-   * In the past, a stranger could occupy all threads that wait for proofs, and no node could
-   * connect.
-   */
+  /**  Regression test: an unauthenticated client could occupy all handshake threads, and no node could connect.
+ */
   @Test
-  void silentStrangersMakeRoom() throws IOException {
+  void evictsIdleUnauthenticatedConnections() throws IOException {
     List<Socket> silent = new ArrayList<>();
     try {
       for (int i = 0; i < 200; i++) {
@@ -167,7 +165,7 @@ class RpcServerTest {
   }
 
   @Test
-  void anotherNodeAtTheAddressIsRefused() {
+  void rejectsUnexpectedNodeAtAddress() {
     assertThatThrownBy(() -> RpcConnection.open("n2", address, N1))
         .hasMessageEndingWith("is node n1, not n2");
   }

@@ -7,10 +7,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.AwaitForSignal;
 import org.slf4j.LoggerFactory;
 
-/**
- * Wakes the thread that applies entries, also if the commit came just before it began to wait.
- * Ratis' own signal loses such a commit, and the thread then sleeps for 100 ms. Meanwhile no other
- * commit wakes it, because the leader proposes an entry only after the last one is applied.
+/**  Wakes the apply thread, even if the commit happened just before the thread started waiting. Ratis' own signal loses that wakeup, and the thread then sleeps for 100 ms. No later commit wakes it, because the leader proposes an entry only after the previous entry is applied.
  */
 public final class CommitSignal extends AwaitForSignal {
   private final Semaphore commits = new Semaphore(0);
@@ -19,7 +16,8 @@ public final class CommitSignal extends AwaitForSignal {
     super("commit");
   }
 
-  /** Replaces Ratis' signal. Call it on the thread that applies entries, so that none waits. */
+  /**  Replaces Ratis' signal. Must be called on the apply thread, so that no thread is waiting on the old signal.
+ */
   public static void install(RaftServer.Division division) {
     try {
       Field signal = StateMachineUpdater.class.getDeclaredField("awaitForSignal");

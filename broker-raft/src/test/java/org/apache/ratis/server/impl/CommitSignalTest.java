@@ -6,10 +6,11 @@ import java.util.concurrent.TimeUnit;
 import org.apache.ratis.util.AwaitForSignal;
 import org.junit.jupiter.api.Test;
 
-/** At 1,000 publishes a second, a lost signal stopped the leader for 100 ms every few seconds. */
+/**  Regression test: at 1,000 publishes per second, a lost wakeup stalled the leader for 100 ms every few seconds.
+ */
 class CommitSignalTest {
   @Test
-  void signalsBeforeAWaitEndThatWaitAndNoOther() throws InterruptedException {
+  void earlySignalsWakeOnlyTheNextWait() throws InterruptedException {
     AwaitForSignal commits = new CommitSignal();
 
     commits.signal();
