@@ -53,10 +53,7 @@ import org.raftbroker.storage.rocksdb.StoreConfig;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
-/**
- * A {@link ReplicatedShard} that this node leads alone: the real store, rules and group commit,
- * with one thread instead of the Raft log. A test sets its clock, delays its commits and holds
- * elections.
+/**  A {@link ReplicatedShard} that this node leads alone: the real store, rules and group commit, with one thread instead of the Raft log. A test sets its clock, delays its commits and triggers elections.
  */
 @NullMarked
 public final class LeaderOfOne
@@ -84,7 +81,8 @@ public final class LeaderOfOne
     this(directory, journalBytes, 0);
   }
 
-  /** With another {@code number} than 0, it needs other {@link #shards}. */
+  /**  Creates the shard. A non-zero {@code number} requires different {@link #shards}.
+ */
   public LeaderOfOne(Path directory, long journalBytes, int number) {
     stores = new RocksStores(StoreConfig.DEFAULT, 1, journalBytes, Long.MAX_VALUE);
     store = stores.open(directory);
@@ -108,7 +106,8 @@ public final class LeaderOfOne
     shards = new ReplicatedShards(Layout.of(1), any -> shard);
   }
 
-  /** Passes on the changes of each applied entry. */
+  /**  Registers a listener for the changes of each applied entry.
+ */
   public void listen(Consumer<Changes> applied) {
     listener = applied;
   }
@@ -146,7 +145,8 @@ public final class LeaderOfOne
     hasMajority = false;
   }
 
-  /** Commits nothing until the result is run. */
+  /**  Holds back commits until the returned callback is run.
+ */
   public Runnable delayCommits() {
     CompletableFuture<Boolean> over = new CompletableFuture<>();
     applyThread.execute(over::join);

@@ -47,7 +47,8 @@ import org.raftbroker.raft.command.Command.ReplaceRetention;
 import org.raftbroker.raft.command.Command.SplitShard;
 import org.raftbroker.retention.RetentionPolicy;
 
-/** What one tenant can make a shard do, with the real store, rules, dispatcher and sweeper. */
+/**  Tests the limits on one tenant's impact on a shard, with the real store, rules, dispatcher and sweeper.
+ */
 @Tag("integration")
 final class TenantIsolationTest {
   private static final Duration BOUND = Duration.ofSeconds(60);
@@ -81,7 +82,8 @@ final class TenantIsolationTest {
     leader.close();
   }
 
-  /** An entry kept objects for each pair of group and subject, also in each replay. */
+  /**  Regression test: an entry retained objects for each group and subject pair, including on every replay.
+ */
   @Test
   void publishesPurgesAndSweepsUpdateFewGroupsPerEntry() {
     createGroups(100);
@@ -124,7 +126,8 @@ final class TenantIsolationTest {
     assertThat(backlog()).isEqualTo(leader.shard.reader().subjects("", "", 200).size());
   }
 
-  /** One tenant could create all groups of the cluster. */
+  /**  Regression test: one tenant could use up the cluster's group limit.
+ */
   @Test
   void concurrentRequestsCreateNoMoreGroupsThanTheShare() {
     GroupSettings fair =
@@ -141,7 +144,8 @@ final class TenantIsolationTest {
         .succeedsWithin(BOUND);
   }
 
-  /** One tenant could create all retention policies of the cluster. */
+  /**  Regression test: one tenant could use up the cluster's retention policy limit.
+ */
   @Test
   void aTenantGetsAQuarterOfTheRetentionPolicies() {
     IntStream.range(0, 64).forEach(i -> policies.set(forgetting("acme." + i), ACME).join());
@@ -152,7 +156,8 @@ final class TenantIsolationTest {
     assertThat(policies.set(forgetting("other.>"), OTHER)).succeedsWithin(BOUND);
   }
 
-  /** A forgotten subject raised the first ID of every new subject of its policy. */
+  /**  Regression test: a forgotten subject raised the first ID of every new subject of its policy.
+ */
   @Test
   void aSharedPolicyKeepsOneIdFloorPerTenant() {
     Tenants tenants = new Tenants(Map.of("t.acme.", "acme"));
@@ -169,7 +174,8 @@ final class TenantIsolationTest {
     assertThat(leader.shard.reserve(own, 1).join()).isEqualTo(1_001);
   }
 
-  /** More than 512 ID floors were merged into one for all subjects. */
+  /**  Regression test: more than 512 ID floors were merged into one for all subjects.
+ */
   @Test
   void mergedIdFloorsStayWithinTheirFirstToken() {
     for (int i = 1; i <= 520; i++) {

@@ -18,12 +18,15 @@ import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.Permission;
 import org.raftbroker.proto.admin.Tenant;
 
-/** Decides what a change makes of the policy. Pure. */
+/**  Computes the policy that results from a change. Free of side effects.
+ */
 public final class PolicyChange {
-  /** The policy is written as a whole, in one log entry. Enough for some thousand keys. */
+  /**  The policy is written as a whole, in one log entry. Enough for a few thousand keys.
+ */
   private static final int MAX_BYTES = 512 * 1024;
 
-  /** Each node keeps the names of a tenant's subjects in memory if their number has a limit. */
+  /**  Limited because each node keeps the subject names of a tenant with a subject quota in memory.
+ */
   private static final int MAX_SUBJECTS = 100_000;
 
   private static final int SHA256_BYTES = 32;
@@ -37,12 +40,9 @@ public final class PolicyChange {
     this.policy = before.toBuilder();
   }
 
-  /**
-   * Returns the changed policy.
-   *
-   * @throws BrokerException {@link Reason#POLICY_INVALID}, {@link Reason#NOT_IN_POLICY}, or the
-   *     refusal of a pattern
-   */
+  /**  Returns the changed policy.
+ * @throws BrokerException {@link Reason#POLICY_INVALID}, {@link Reason#NOT_IN_POLICY}, or a pattern validation error
+ */
   public static AccessPolicy apply(AccessPolicy before, ChangeAccessRequest change) {
     return new PolicyChange(before).apply(change);
   }

@@ -3,13 +3,11 @@ package org.raftbroker.engine.policy;
 import com.google.protobuf.ByteString;
 import java.util.List;
 
-/**
- * An authenticated caller.
- *
- * @param names those that permissions can refer to: first its own, then one for each claim
- * @param expiresAtMillis when its credential ends, in milliseconds since 1970
- * @param keyHash the SHA-256 of its API key; empty with another credential
- * @param isUnrestricted whether it needs no permissions
+/**  An authenticated caller.
+ * @param names the names that permissions can refer to: the principal's own name, followed by one name per claim
+ * @param expiresAtMillis the credential's expiration time, in milliseconds since the Unix epoch
+ * @param keyHash the SHA-256 of the API key; empty for other credential types
+ * @param isUnrestricted whether the principal bypasses permission checks
  */
 public record Principal(
     List<String> names, long expiresAtMillis, ByteString keyHash, boolean isUnrestricted) {
@@ -17,7 +15,8 @@ public record Principal(
   public static final String CERTIFICATE = "cert:";
   public static final String NODE = "node:";
 
-  /** Every caller of a cluster without security. */
+  /**  The principal of every caller in an unsecured cluster.
+ */
   public static final Principal ANYONE = unrestricted("anyone", Long.MAX_VALUE);
 
   public Principal {

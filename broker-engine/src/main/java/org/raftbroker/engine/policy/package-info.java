@@ -1,4 +1,5 @@
-/** Who may do what, and how much: keys, permissions and tenants as values. No I/O and no clock. */
+/**  The access policy: keys, permissions and tenants as values. No I/O and no clock.
+ */
 @NullMarked
 package org.raftbroker.engine.policy;
 

@@ -11,9 +11,7 @@ import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 
-/**
- * The defaults and limits of a group. Each method throws {@link Reason#GROUP_INVALID} for what a
- * client got wrong.
+/**  The defaults and limits of a group. Each method throws {@link Reason#GROUP_INVALID} for invalid client input.
  */
 public final class GroupDefinition {
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
@@ -50,7 +48,7 @@ public final class GroupDefinition {
     within("the number of subjects", given.getSubjectsCount(), 1, MAX_PATTERNS);
     given.getSubjectsList().forEach(SubjectPattern::of);
     GroupSettings.Builder defaults = DEFAULT.toBuilder();
-    // A default gives way to the other end of the backoff.
+    // Adjust a default backoff bound so that it does not conflict with an explicitly set bound.
     defaults.setRetryMaxMillis(Math.max(DEFAULT.getRetryMaxMillis(), given.getRetryMinMillis()));
     if (given.hasRetryMaxMillis()) {
       defaults.setRetryMinMillis(
@@ -74,7 +72,8 @@ public final class GroupDefinition {
     return after;
   }
 
-  /** Returns whether two groups agree in the settings that cannot be changed. */
+  /**  Returns whether two groups have the same immutable settings.
+ */
   static boolean isSameQueue(GroupSettings one, GroupSettings other) {
     return one.getSubjectsList().equals(other.getSubjectsList())
         && one.getUnordered() == other.getUnordered()
@@ -93,11 +92,12 @@ public final class GroupDefinition {
       throw invalid(
           "an unordered group cannot stop on a dead letter, because later messages have already overtaken; choose one");
     }
-    // Replicas refuse fields that they do not know.
+    // Replicas reject fields that they do not know.
     return settings.setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
   }
 
-  /** Returns {@link Group#startMillis}; the log replaces a later time than its own by its own. */
+  /**  Returns {@link Group#startMillis}. The value is capped at the log time when it is applied.
+ */
   static long startMillis(GroupStart start, long nowMillis) {
     return switch (start.getStartCase()) {
       case EARLIEST, START_NOT_SET -> 0;

@@ -5,14 +5,13 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 
-/**
- * Converts between the messages of the API and those of the log. They are separate types, so that a
- * change of the API cannot change what is on disk.
+/**  Converts between API messages and log messages. They are separate types, so that an API change cannot alter the on-disk format.
  */
 final class GroupFormat {
   private GroupFormat() {}
 
-  /** Returns checked settings, with all fields set, as the log stores them. */
+  /**  Converts validated settings, with all fields set, to the log format.
+ */
   static LogGroupSettings toLog(GroupSettings settings) {
     return LogGroupSettings.newBuilder()
         .addAllSubjects(settings.getSubjectsList())

@@ -61,22 +61,21 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.FairLimiter;
 
-/**
- * The cluster's groups. A change goes to shard 0 first, and is then copied to the others. If a node
- * dies in between, the leader of each shard repairs its copy. Any thread; nothing blocks. Futures
- * fail with a {@link BrokerException}.
+/**  Manages the cluster's groups. A change goes to shard 0 first, and is then copied to the other shards. If a node dies in between, the leader of each shard repairs its copy. Thread-safe and non-blocking. Futures fail with a {@link BrokerException}.
  */
 public record Groups(
     Leaders leaders, InstantSource clock, FairLimiter listings, FairLimiter changes) {
 
-  /** The shard that says which groups exist. */
+  /**  The shard that holds the authoritative group definitions.
+ */
   static final int SHARD = 0;
 
   private static final int MAX_ATTEMPTS = 20;
   private static final int REPAIR_PAGE = 1_000;
   private static final Duration REPAIR_PERIOD = Duration.ofSeconds(5);
 
-  /** A listing or a dead letter takes megabytes of heap and of the connection to the leader. */
+  /**  A listing or a dead letter can use megabytes of heap and of bandwidth to the leader.
+ */
   private static final int CONCURRENT_LISTINGS = 2;
 
   /**
@@ -94,7 +93,8 @@ public record Groups(
         new FairLimiter(leaders.scheduler(), CONCURRENT_CHANGES, MAX_WAITING_PER_TENANT));
   }
 
-  /** Returns a group as shard 0 has it; fails with {@link Reason#GROUP_NOT_FOUND}. */
+  /**  Returns a group's definition from shard 0, or fails with {@link Reason#GROUP_NOT_FOUND}.
+ */
   public CompletableFuture<Group> get(String name) {
     return find(SHARD, GroupDefinition.name(name))
         .thenApply(found -> found.orElseThrow(() -> Refusals.groupNotFound(name)));
@@ -106,7 +106,8 @@ public record Groups(
         .thenApply(answer -> groupsIn(answer).findFirst());
   }
 
-  /** Creates a group with checked settings, unless one with the same subjects and order exists. */
+  /**  Creates a group with validated settings, unless it already exists with the same subjects and ordering.
+ */
   public CompletableFuture<Void> create(
       String name, GroupSettings settings, GroupStart start, Share share) {
     long id = newIdentity();
@@ -124,7 +125,8 @@ public record Groups(
         created,
         share,
         found -> {
-          // A program that starts again must not undo what an operator has changed, or fail on it.
+          // A restarting application must neither undo an operator's changes nor fail because of
+          // them.
           if (found.isPresent()
               && !GroupDefinition.isSameQueue(
                   GroupFormat.toApi(found.get().settings()), settings)) {
@@ -157,7 +159,8 @@ public record Groups(
     return change(group, before -> Optional.empty());
   }
 
-  /** Changes the very group for which the caller has checked its permission. */
+  /**  Changes only the group instance for which the caller has checked permissions.
+ */
   private CompletableFuture<Void> change(Group group, Function<Group, Optional<Group>> change) {
     return changeInTurn(
         group,
@@ -193,7 +196,8 @@ public record Groups(
             .toArray(CompletableFuture[]::new));
   }
 
-  /** Reads the copy before the original, so that it never replaces a newer one. */
+  /**  Copies a group to a shard. Reads the copy before the original, so that it never overwrites a newer copy.
+ */
   private CompletableFuture<Void> copy(int shard, String name, int attempts) {
     return find(shard, name)
         .thenCompose(
@@ -207,7 +211,8 @@ public record Groups(
                     : again(attempts, () -> copy(shard, name, attempts - 1)));
   }
 
-  /** Returns false if another change came first. */
+  /**  Replaces a group. Returns false if a concurrent change won.
+ */
   private CompletableFuture<Boolean> replace(
       int shard, String name, Optional<Group> before, Optional<Group> after, Share share) {
     long revision = Group.revisionOf(before.orElse(null));
@@ -237,10 +242,8 @@ public record Groups(
     return leaders.scheduler().random().nextLong(1, Long.MAX_VALUE);
   }
 
-  /**
-   * Begins to compare a shard's copies with the originals whenever this node leads it, until its
-   * scheduler is closed.
-   */
+  /**  Starts reconciling a shard's group copies with the originals while this node is the leader. Runs until the scheduler is closed.
+ */
   public void startRepairs(int shard) {
     if (shard != SHARD) {
       repairLater(leaders.scheduler().tasks().register("group-repair", shard), shard, "");
@@ -267,7 +270,8 @@ public record Groups(
                     repairLater(task, shard, failure == null ? lastName : afterName));
   }
 
-  /** Repairs one page, and returns the name after which the next one begins. */
+  /**  Repairs one page, and returns the name after which the next page begins.
+ */
   private CompletableFuture<String> repair(int shard, String afterName) {
     return page(shard, afterName, REPAIR_PAGE)
         .thenCombine(
@@ -305,7 +309,8 @@ public record Groups(
     return answer.getGroupsList().stream().map(state -> Group.of(state.getGroup()));
   }
 
-  /** Describes a group; with {@code measure}, after finding its oldest message. */
+  /**  Describes a group. If {@code measure} is set, first finds the group's oldest message.
+ */
   public CompletableFuture<GroupDescription> describe(String name, boolean measure) {
     return askAll(() -> getRequest(name, measure))
         .thenApply(
@@ -315,7 +320,8 @@ public record Groups(
                     .orElseThrow(() -> Refusals.groupNotFound(name)));
   }
 
-  /** Describes groups by name. Concurrent callers take turns. */
+  /**  Describes groups in name order. Concurrent callers are served round-robin.
+ */
   public CompletableFuture<List<GroupDescription>> list(
       String caller, String afterName, int limit) {
     return listing(
@@ -372,7 +378,8 @@ public record Groups(
     }
   }
 
-  /** Settles valid settlements, and returns their statuses in the same order. */
+  /**  Applies validated settlements, and returns their statuses in the same order.
+ */
   public CompletableFuture<List<SettleStatus>> settle(Group group, List<Settlement> settlements) {
     Layout layout = leaders.shards().layout();
     Function<Settlement, Integer> shardOf =
@@ -408,14 +415,16 @@ public record Groups(
                     : settle(group, own));
   }
 
-  /** Applies a step of an administrator to one of the group's subjects. */
+  /**  Applies an administrative step to one of the group's subjects.
+ */
   public CompletableFuture<StepResult> apply(Group group, Step step) {
     return leaders
         .ask(step.subject(), about(group).setStep(CommandCodec.toProto(step)))
         .thenApply(answer -> new StepResult(answer.getApplied(), answer.getResentId()));
   }
 
-  /** Returns dead letters without their content, by the UTF-8 bytes of their subjects and by id. */
+  /**  Returns dead letters without their content, sorted by subject (UTF-8 byte order) and ID.
+ */
   public CompletableFuture<List<DeadLetter>> deadLetters(Group group, SubjectId after, int limit) {
     return mergedPage(
         group,
@@ -425,7 +434,8 @@ public record Groups(
         limit);
   }
 
-  /** Returns the bytes of dead letters in all shards, per subject prefix. */
+  /**  Returns the total size of dead letters in all shards, per subject prefix.
+ */
   public CompletableFuture<Map<String, Long>> deadLetterBytes(List<String> prefixes) {
     if (prefixes.isEmpty()) {
       return completedFuture(Map.of());
@@ -439,7 +449,7 @@ public record Groups(
                 responses.stream()
                     .flatMap(response -> response.getDeadLetterBytesMap().entrySet().stream())
                     .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue, Long::sum)))
-        // A leader that runs version 1.1 does not count them.
+        // A leader that runs version 1.1 does not count dead-letter bytes.
         .exceptionallyCompose(
             failure ->
                 BrokerException.reasonOf(failure) == Reason.MALFORMED_REQUEST
@@ -457,7 +467,8 @@ public record Groups(
         limit);
   }
 
-  /** Returns the first items of all shards, with at most two pages in memory. */
+  /**  Merges the first page of items across all shards, with at most two pages in memory.
+ */
   private <T> CompletableFuture<List<T>> mergedPage(
       Group group,
       GroupRequest.Builder request,
@@ -489,7 +500,8 @@ public record Groups(
     return group.tenant(leaders.shards().get(SHARD).tenants());
   }
 
-  /** Asks one shard after the other, so that memory does not grow with the number of shards. */
+  /**  Queries the shards sequentially, so that memory does not grow with the number of shards.
+ */
   private CompletableFuture<Void> askInTurn(
       Layout layout, GroupRequest.Builder request, BiConsumer<Integer, GroupResponse> consumer) {
     CompletableFuture<Void> all = completedFuture(null);
@@ -512,7 +524,8 @@ public record Groups(
         .thenComparingLong(id);
   }
 
-  /** Describes a group's workers by name, each with what it holds in all shards. */
+  /**  Describes a group's workers in name order, including their leases in all shards.
+ */
   public CompletableFuture<List<WorkerDescription>> workers(Group group, int limit) {
     return listing(tenantOf(group), layout -> askAll(() -> about(group).setWorkers(true), layout))
         .thenApply(
@@ -540,7 +553,8 @@ public record Groups(
         .build();
   }
 
-  /** Returns how far each wanted group that has a subject has come in it, by group. */
+  /**  Returns the positions in a subject of the selected groups that match it, ordered by group.
+ */
   public CompletableFuture<List<Position>> positions(Subject subject, Predicate<Group> wanted) {
     return listings
         .compose(
@@ -600,7 +614,8 @@ public record Groups(
         .thenApply(done -> answers.stream().map(CompletableFuture::join).toList());
   }
 
-  /** Returns to how many shards each worker is linked. */
+  /**  Returns the number of shards to which each worker is linked.
+ */
   public int shardCount() {
     return leaders.shards().layout().count();
   }

@@ -22,9 +22,7 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Reaches the dispatcher of each shard's leader, in this node or in another. Any thread; nothing
- * blocks.
+/**  Routes requests to the local or remote dispatcher on each shard's leader. Thread-safe and non-blocking.
  */
 public record Leaders(
     String selfId, Shards shards, Dispatchers own, RemoteDispatchers peers, Scheduler scheduler) {
@@ -41,16 +39,18 @@ public record Leaders(
     return layout.count() == 1 ? 0 : layout.shardOf(Subject.accepted(subject));
   }
 
-  /** Returns the member that leads a shard; null while unknown. */
+  /**  Returns a shard's leader, or null if it is unknown.
+ */
   @Nullable String of(int shard) {
     Shard wanted = shards.get(shard);
-    // Without a replica, only the status starts a search.
+    // Without a local replica, only a status request triggers a leader search.
     return wanted.servesHere() || wanted.leaderId() != null
         ? wanted.leaderId()
         : wanted.status().leaderId();
   }
 
-  /** Records that a member may not lead a shard any more. */
+  /**  Records that a member may no longer be a shard's leader.
+ */
   void doubt(int shard, String memberId) {
     shards.get(shard).doubtLeader(memberId);
   }
@@ -61,22 +61,22 @@ public record Leaders(
         : peers.attach(memberId, attach, frames);
   }
 
-  /**
-   * Asks the leader of a shard, and asks again during an election. So a request may take effect
-   * twice. Fails with a {@link BrokerException}.
-   */
+  /**  Sends a request to a shard's leader. It is retried during an election, and may therefore take effect twice. Fails with a {@link BrokerException}.
+ */
   public CompletableFuture<GroupResponse> ask(int shard, GroupRequest.Builder request) {
     CompletableFuture<GroupResponse> answer = new CompletableFuture<>();
     ask(request.setShard(shard).build(), scheduler.nanoTime() + PATIENCE.toNanos(), answer);
     return answer;
   }
 
-  /** Does the same, but fails unless the shard has the subjects that it has in a layout. */
+  /**  Sends a request to a shard's leader, and fails unless the shard's hash range matches the given layout.
+ */
   CompletableFuture<GroupResponse> ask(int shard, Layout layout, GroupRequest.Builder request) {
     return ask(shard, request.setModulus(layout.range(shard).modulus()));
   }
 
-  /** Does the same for the shard that has a subject, even if a split moves it meanwhile. */
+  /**  Sends a request to the leader of a subject's shard, following any concurrent split.
+ */
   CompletableFuture<GroupResponse> ask(Subject subject, GroupRequest.Builder request) {
     Layout layout = shards.layout();
     int shard = layout.shardOf(subject);

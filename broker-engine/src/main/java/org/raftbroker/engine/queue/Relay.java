@@ -21,38 +21,39 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/**
- * One worker's stream, at the node that the worker is connected to. It keeps a {@link ShardLink} to
- * the leader of each shard, so that the worker sees neither shards, elections nor splits.
- *
- * <p>With several shards, slots stay here until a leader reports work. They are then lent in turn,
- * and come back with the end of their batch. So an idle shard never holds a slot, and a busy one
- * cannot keep it.
- *
- * <p>Only touched on the call's event loop.
+/**  Relays one worker's stream on the node that the worker is connected to. It maintains a {@link ShardLink} to each shard leader, which hides shards, elections and splits from the worker. 
+ * <p>With multiple shards, the relay holds the worker's slots until a leader reports work. Slots are then lent round-robin, and each slot is returned when its batch ends. An idle shard therefore never holds a slot, and a busy shard cannot monopolize it. 
+ * <p>Confined to the call's event loop.
  */
 public final class Relay {
-  /** The worker's end. Called on its event loop. */
+  /**  The worker side of the relay. Called on the worker's event loop.
+ */
   public interface Client {
-    /** Returns whether its connection has accepted what was sent. */
+    /**  Returns whether the connection has accepted all data sent so far.
+ */
     boolean isReady();
 
-    /** Sends batches, each in the wire form of {@code Batch}, and then the rest. */
+    /**  Sends the batches, each encoded as a {@code Batch}, followed by the rest of the response.
+ */
     void send(List<DispatchedBatch> batches, List<Result> results, ConsumeResponse rest);
 
-    /** Ends the call; with null, because the worker has left. */
+    /**  Ends the call. A null reason means that the worker has left.
+ */
     void end(@Nullable BrokerException reason);
   }
 
-  /** What became of a settlement. */
+  /**  The result of a settlement.
+ */
   public record Result(Lease lease, SettleStatus status) {}
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /** The contract promises a status every 2 s. */
+  /**  The public API guarantees a status every 2 s.
+ */
   private static final int TICKS_PER_STATUS = 4;
 
-  /** Beyond this heap of settlements, the worker's requests wait in its connection. */
+  /**  When pending settlements use this much heap, the relay stops reading the worker's requests.
+ */
   private static final int MAX_UNANSWERED_BYTES = 4 << 20;
 
   final Leaders leaders;
@@ -73,12 +74,10 @@ public final class Relay {
   private boolean leaving;
   private boolean closed;
 
-  /**
-   * Starts nothing yet.
-   *
-   * @param worker valid, with a name, a session and its concurrency
-   * @param isDurable whether its leases outlive the call, as those of {@code Receive} do
-   */
+  /**  Creates the relay without starting it.
+ * @param worker a validated worker with a name, a session and its concurrency
+ * @param isDurable whether its leases outlive the call, as those of {@code Receive} do
+ */
   public Relay(
       Leaders leaders,
       Scheduler loop,
@@ -107,7 +106,8 @@ public final class Relay {
     return links.size() > 1;
   }
 
-  /** Divides the links of the shards that were split. They connect again with their next check. */
+  /**  Splits the links of shards that have been split. The links reconnect on their next check.
+ */
   private void followSplits() {
     while (layout.count() < leaders.count()) {
       links.add(links.get(layout.parentOf(layout.count()).number()).split());
@@ -131,7 +131,8 @@ public final class Relay {
     return client.isReady() && unansweredBytes() < MAX_UNANSWERED_BYTES;
   }
 
-  /** Returns the heap bytes of the settlements that wait for a leader's response. */
+  /**  Returns the heap usage of the settlements that are awaiting a leader's response, in bytes.
+ */
   public int unansweredBytes() {
     return links.stream().mapToInt(ShardLink::unansweredBytes).sum();
   }
@@ -143,7 +144,8 @@ public final class Relay {
     }
   }
 
-  /** Releases what the worker holds, and ends the call when all its settlements are answered. */
+  /**  Releases the worker's leases, and ends the call once all of its settlements have a result.
+ */
   public void leave() {
     draining = true;
     leaving = true;
@@ -157,7 +159,8 @@ public final class Relay {
     lend(null);
   }
 
-  /** Returns what each new link must repeat. */
+  /**  Returns the worker state that must be resent on each new link.
+ */
   DispatchRequest state() {
     return DispatchRequest.newBuilder()
         .setDrain(draining)
@@ -166,12 +169,14 @@ public final class Relay {
         .build();
   }
 
-  /** Continues, because the worker's connection has accepted what was sent. */
+  /**  Resumes sending once the worker's connection is ready again.
+ */
   public void onReady() {
     links.forEach(ShardLink::confirmRead);
   }
 
-  /** Ends the links. The worker keeps its leases if it returns in time. */
+  /**  Closes the links. The worker keeps its leases if it reconnects in time.
+ */
   public void close() {
     closed = true;
     if (timer != null) {
@@ -191,11 +196,9 @@ public final class Relay {
     }
   }
 
-  /**
-   * Passes on a leader's frame, after its link has recorded it.
-   *
-   * @param isBack whether the worker may be waiting for a new time for its leases
-   */
+  /**  Forwards a leader's frame after the link has processed it.
+ * @param isBack whether the worker may be waiting for a lease renewal
+ */
   void received(ShardLink link, DispatchResponse frame, List<Result> results, boolean isBack) {
     if (!sentStatus
         || isBack
@@ -221,11 +224,9 @@ public final class Relay {
     }
   }
 
-  /**
-   * Lends all free slots to the next shard that has work, so that their batches share frames.
-   *
-   * @param asking gets an answer even if no slot is free, so that it asks another worker
-   */
+  /**  Lends all free slots to the next shard that has work, so that their batches share frames.
+ * @param asking the requesting link, which gets a response even if no slot is free, so that its leader can try another worker
+ */
   void lend(@Nullable ShardLink asking) {
     boolean isIsolated = isolate();
     if (!lends()) {
@@ -250,10 +251,8 @@ public final class Relay {
     return worker.getConcurrency() - stuckHandlers;
   }
 
-  /**
-   * Confirms the isolation that a leader asks for, once the other shards have nothing at the
-   * worker. Returns whether any leader asks.
-   */
+  /**  Confirms a leader's isolation request once the worker holds nothing from other shards. Returns whether any leader is requesting isolation.
+ */
   private boolean isolate() {
     ShardLink asking = null;
     for (ShardLink link : links) {
@@ -272,13 +271,15 @@ public final class Relay {
   private void tick() {
     followSplits();
     links.forEach(ShardLink::check);
-    // In time for the worker to state its leases at another node, before they become unsafe.
+    // End the call early enough for the worker to reclaim its leases through another node before
+    // they become unsafe.
     if (links.stream().allMatch(ShardLink::isCutOff)
         || (!isDurable && links.stream().anyMatch(ShardLink::endangersLeases))) {
       end(Refusals.noLeader(0, "this node reaches none; continue at another node"));
       return;
     }
-    // No node of the worker has reached these shards for long, but the others must continue.
+    // These shards have long been unreachable from every node that the worker used, but the other
+    // shards must continue.
     List<Long> lost =
         links.stream()
             .filter(link -> !isDurable && link.isCutOff())
@@ -289,7 +290,8 @@ public final class Relay {
     }
   }
 
-  /** Begins a frame with the time for which the worker may rely on its leases. */
+  /**  Starts a response frame that tells the worker how long its leases remain valid.
+ */
   private ConsumeResponse.Builder response() {
     long heldNanos = Long.MAX_VALUE;
     for (ShardLink link : links) {

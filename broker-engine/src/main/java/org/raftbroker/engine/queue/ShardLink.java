@@ -25,27 +25,29 @@ import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**
- * What a worker has to do with one shard: its batches, and its settlements without a result. After
- * an election, it states the batches to the new leader and repeats the settlements. Only touched on
- * the relay's event loop.
+/**  A worker's state for one shard: its batches and its pending settlements. After an election, the link reports the batches to the new leader and resends the settlements. Confined to the relay's event loop.
  */
 final class ShardLink {
   private static final long PING_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** What a worker needs to continue at another node, while it may still rely on its leases. */
+  /**  The time that a worker needs to fail over to another node while its leases are still valid.
+ */
   private static final long MOVE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** A leader answers each ping. */
+  /**  The leader responds to every ping, so silence indicates a failure.
+ */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** With the longest subjects and reasons, they still fit into a frame. */
+  /**  This many settlements fit in a frame even with maximum-length subjects and reasons.
+ */
   private static final int MAX_FRAME_SETTLEMENTS = 2_000;
 
-  /** Heap of a settlement and its lease, without their texts. */
+  /**  Heap usage of a settlement and its lease, excluding their strings.
+ */
   private static final int SETTLEMENT_BYTES = 200;
 
-  /** The actions that report on a handler's work. */
+  /**  The actions that report a handler's result.
+ */
   private static final Set<Settlement.Action> OUTCOMES =
       Set.of(Settlement.Action.ACK, Settlement.Action.RETRY, Settlement.Action.DEAD_LETTER);
 
@@ -55,12 +57,13 @@ final class ShardLink {
   private final Map<Long, List<Lease>> leasesByToken = new LinkedHashMap<>();
   private final Deque<Settlement> unanswered = new ArrayDeque<>();
 
-  // By token: the extensions that a leader has accepted, and that no settlement has followed.
+  // Lease extensions that a leader has accepted and that have not been followed by a settlement, by
+  // token.
   private final Map<Long, Extension> extensions = new HashMap<>();
 
   private record Extension(Settlement settlement, long acceptedNanos) {}
 
-  // Null between two attempts.
+  // Null between connection attempts.
   private @Nullable Link link;
   private String leader = "";
   private int attempt;
@@ -74,10 +77,11 @@ final class ShardLink {
   private boolean hasWork;
   private boolean hasLeft;
   private long pingedNanos;
-  // Until when the worker may rely on its leases, once a leader has confirmed that.
+  // The time until which the worker may rely on its leases, as confirmed by a leader.
   private long heldUntilNanos;
   private boolean isConfirmed;
-  // The isolation that the leader asks for, or 0, and the last one that was confirmed to it.
+  // The isolation request number from the leader (0 for none), and the last number that was
+  // confirmed.
   private int isolation;
   private int confirmedIsolation;
 
@@ -93,10 +97,8 @@ final class ShardLink {
     leasesByToken.computeIfAbsent(lease.getToken(), token -> new ArrayList<>(1)).add(lease);
   }
 
-  /**
-   * Disconnects, and returns a link to the new shard with what belongs to its subjects. Both
-   * leaders see a worker that returns after an election.
-   */
+  /**  Disconnects, and returns a link to the child shard that takes over the state for the child's subjects. To both leaders, this looks like a worker reconnecting after an election.
+ */
   ShardLink split() {
     disconnect();
     ShardLink child = new ShardLink(relay, range.child());
@@ -165,7 +167,8 @@ final class ShardLink {
     send(DispatchRequest.newBuilder().setPingNanos(pingedNanos).build());
   }
 
-  /** Asks for the rest of each extension again, because only the leader's memory had it. */
+  /**  Requests the remaining time of each extension again, because extensions exist only in the leader's memory.
+ */
   private void repeatExtensions() {
     for (Extension extension : extensions.values()) {
       long usedMillis = TimeUnit.NANOSECONDS.toMillis(connectedNanos - extension.acceptedNanos);
@@ -191,7 +194,8 @@ final class ShardLink {
     confirmedIsolation = 0;
   }
 
-  /** Leaves a leader that is replaced or silent, and connects to the current one. */
+  /**  Disconnects from a deposed or unresponsive leader, and connects to the current leader.
+ */
   void check() {
     long nowNanos = relay.loop.nanoTime();
     String member = relay.leaders.of(shard);
@@ -201,7 +205,7 @@ final class ShardLink {
       giveUp();
     }
     connect();
-    // More often while the leader is new, or no majority confirms it.
+    // Ping more often while the leader is new or is not confirmed by a majority.
     boolean isDoubtful = !isConfirmed || heldNanos() < Link.HELD_NANOS - 3 * PING_NANOS;
     if (nowNanos - pingedNanos >= (isDoubtful ? 1 : PING_NANOS)) {
       ping();
@@ -229,7 +233,7 @@ final class ShardLink {
       batch.getMessagesList().forEach(message -> hold(message.getLease()));
       unconfirmedBytes += batch.getSerializedSize();
     }
-    // A lost batch keeps its slot, but must not be stated to the next leader.
+    // A lost batch keeps its slot, but must not be reported to the next leader.
     frame.getLostList().forEach(token -> leasesByToken.replace(token, List.of()));
     frame.getEndedList().forEach(leasesByToken::remove);
     lent = Math.max(0, lent - frame.getBatchesCount() - frame.getReturned());
@@ -251,7 +255,8 @@ final class ShardLink {
     relay.received(this, frame, results, isBack && hasLeases());
   }
 
-  /** Records a leader's time for the leases. Returns whether it is the first in a while. */
+  /**  Records a lease renewal from the leader. Returns whether it is the first renewal after a gap.
+ */
   private boolean confirm(long untilNanos) {
     boolean isLater =
         isConfirmed ? untilNanos - heldUntilNanos > 0 : untilNanos - heardNanos > MOVE_NANOS;
@@ -267,7 +272,8 @@ final class ShardLink {
     return isConfirmed;
   }
 
-  /** Returns for how long the worker may still rely on its leases. */
+  /**  Returns how long the worker may still rely on its leases.
+ */
   long heldNanos() {
     return heldUntilNanos - relay.loop.nanoTime();
   }
@@ -281,14 +287,14 @@ final class ShardLink {
     return false;
   }
 
-  /**
-   * Returns whether the worker has leases whose leader this node has reached, but no longer does.
-   */
+  /**  Returns whether the worker holds leases from a leader that this node can no longer reach.
+ */
   boolean endangersLeases() {
     return isConfirmed && isCutOff() && hasLeases();
   }
 
-  /** Gives up the worker's batches, and returns their tokens. */
+  /**  Abandons the worker's batches, and returns their tokens.
+ */
   List<Long> loseAll() {
     List<Long> tokens =
         leasesByToken.entrySet().stream()
@@ -312,7 +318,8 @@ final class ShardLink {
     send(DispatchRequest.newBuilder().setIsolated(isolation).build());
   }
 
-  /** Returns whether the worker has nothing of this shard, and can get nothing. */
+  /**  Returns whether the worker holds no batches from this shard and cannot receive any.
+ */
   boolean isUnused() {
     return lent == 0 && !hasLeases();
   }
@@ -366,12 +373,14 @@ final class ShardLink {
     return leasesByToken.size();
   }
 
-  /** Returns how much of the worker's concurrency this shard has. */
+  /**  Returns the number of the worker's slots that this shard holds.
+ */
   int slots() {
     return batches() + lent;
   }
 
-  /** Returns the heap of the settlements without a result. */
+  /**  Returns the heap usage of the pending settlements.
+ */
   int unansweredBytes() {
     return SETTLEMENT_BYTES * unanswered.size() + unansweredTextBytes;
   }
@@ -389,7 +398,8 @@ final class ShardLink {
     return hasLeft;
   }
 
-  /** Returns whether no majority has confirmed its leader for longer than an election takes. */
+  /**  Returns whether no majority has confirmed the shard's leader for longer than an election takes.
+ */
   boolean isCutOff() {
     return !hasLeft && heldNanos() < MOVE_NANOS;
   }

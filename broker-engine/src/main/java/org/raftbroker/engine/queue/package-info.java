@@ -1,6 +1,4 @@
-/**
- * Groups at any node, across all shards: a worker's stream is relayed to the leader of each shard,
- * and administration goes to the leaders that it concerns. Shard 0 says which groups exist.
+/**  Cluster-wide group operations, available on every node. A worker's stream is relayed to each shard leader, and administrative requests are routed to the relevant leaders. Shard 0 holds the authoritative group definitions.
  */
 @NullMarked
 package org.raftbroker.engine.queue;

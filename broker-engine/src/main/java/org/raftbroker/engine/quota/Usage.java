@@ -9,15 +9,15 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.admin.Tenant;
 
-/**
- * What one tenant uses: its rates and subscriptions at this node, its bytes and subjects in the
- * cluster. Any thread.
+/**  One tenant's resource usage: rates and subscriptions on this node, and bytes and subjects across the cluster. Thread-safe.
  */
 final class Usage {
-  /** With shorter pauses, the retries of a tenant at its limit would slow down the others. */
+  /**  With shorter retry delays, the retries of a tenant at its limit would slow down other tenants.
+ */
   private static final long MIN_RETRY_MILLIS = 250;
 
-  /** For quotas that only the tenant itself can free. */
+  /**  The retry delay for quotas that only the tenant itself can free.
+ */
   private static final long FULL_RETRY_MILLIS = 5_000;
 
   private final LongSupplier nanos;
@@ -75,7 +75,8 @@ final class Usage {
     storedBytes += size;
   }
 
-  /** Messages do not count here: a full queue must be able to drain past a poison message. */
+  /**  Charges a dead letter. Stored messages do not count here, because a full queue must be able to drain past a poison message.
+ */
   synchronized boolean storeDeadLetter(Tenant tenant, int size) {
     if (tenant.getMaxStoredBytes() > 0 && deadLetterBytes >= tenant.getMaxStoredBytes()) {
       return false;
@@ -85,7 +86,8 @@ final class Usage {
     return true;
   }
 
-  /** Replaces the estimate with what the shards have. Keeps the set. */
+  /**  Replaces the estimate with the usage counted in the shards. Takes ownership of the set.
+ */
   synchronized void counted(Set<Subject> existing, long messageBytes, long letterBytes) {
     existing.addAll(newSubjects);
     newSubjects.clear();

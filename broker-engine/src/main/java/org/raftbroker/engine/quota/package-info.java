@@ -1,4 +1,5 @@
-/** What tenants use, and whether their quotas allow more. */
+/**  Tenant usage tracking and quota enforcement.
+ */
 @NullMarked
 package org.raftbroker.engine.quota;
 

@@ -23,12 +23,8 @@ import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**
- * The cluster's retention policies. A change goes to shard 0 first, and is then copied to the
- * others. If a node dies in between, the leader of each shard repairs its copy. Any thread; nothing
- * blocks. Futures fail with a {@link BrokerException}.
- *
- * @param ask asks the leader of a shard
+/**  Manages the cluster's retention policies. A change goes to shard 0 first, and is then copied to the other shards. If a node dies in between, the leader of each shard repairs its copy. Thread-safe and non-blocking. Futures fail with a {@link BrokerException}.
+ * @param ask sends a request to a shard leader
  */
 public record RetentionPolicies(
     String selfId,
@@ -54,7 +50,8 @@ public record RetentionPolicies(
         .thenApply(answer -> Retention.of(answer.getRetention()));
   }
 
-  /** Sets a checked policy; fails with {@link Reason#RETENTION_INVALID} if there are too many. */
+  /**  Sets a validated policy; fails with {@link Reason#RETENTION_INVALID} if there are too many policies.
+ */
   public CompletableFuture<Void> set(RetentionPolicy policy, Share share) {
     return change(
         MAX_ATTEMPTS,
@@ -116,7 +113,8 @@ public record RetentionPolicies(
                                 : change(attempts - 1, change)));
   }
 
-  /** Returns false if the shard has this version or a later one. */
+  /**  Writes the policies to a shard. Returns false if the shard already has this version or a later one.
+ */
   private CompletableFuture<Boolean> write(int shard, Retention retention) {
     return shards
         .get(shard)
@@ -154,10 +152,8 @@ public record RetentionPolicies(
         .build();
   }
 
-  /**
-   * Begins to compare a shard's copy with the original whenever this node leads it, until its
-   * scheduler is closed.
-   */
+  /**  Starts reconciling a shard's copy with the original while this node is the leader. Runs until the scheduler is closed.
+ */
   public void startRepairs(int shard) {
     if (shard != 0) {
       repairLater(scheduler.tasks().register("retention-repair", shard), shard);

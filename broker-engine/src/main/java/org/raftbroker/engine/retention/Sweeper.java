@@ -33,26 +33,24 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Proposes the subjects of one shard from which their policies remove something, while this node
- * leads it. Subjects with settlements are collected for some seconds, so that a busy subject costs
- * one removal for many messages. A walk over all subjects of the policies finds the rest: after an
- * election, after a change, and regularly if time alone can make a subject due.
- *
- * <p>Its tasks run one after the other. {@link #onChanged} is for the apply thread.
+/**  Proposes retention sweeps for the subjects of a shard that this node leads. Subjects with settlements are collected for a few seconds, so that one removal covers many messages of a busy subject. A scan of all subjects covered by policies finds the rest. It runs after an election, after a change, and periodically if a policy is time-based. 
+ * <p>Its tasks run sequentially. {@link #onChanged} is called on the apply thread.
  */
 final class Sweeper {
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long COLLECT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** About two megabytes. A walk finds what does not fit. */
+  /**  About two megabytes. Subjects that do not fit are found by a scan.
+ */
   private static final int MAX_COLLECTED = 32_768;
 
-  /** After a page of a walk, the next one waits this many times as long as it took. */
+  /**  The pause after scanning a page, as a multiple of the time that the page took.
+ */
   private static final int PAUSE_FACTOR = 3;
 
-  /** A subject is removed or forgotten late by up to this part of its limit, or an hour. */
+  /**  A subject may be removed or forgotten late by up to its time limit divided by this value, or by an hour.
+ */
   private static final int WALKS_PER_LIMIT = 4;
 
   private static final long MAX_WALK_PAUSE_SECONDS = 3_600;
@@ -90,7 +88,8 @@ final class Sweeper {
 
   void onChanged(Changes changes) {
     Retention policies = changes.kept().policies();
-    // A group that ends or seeks may have kept messages, and it leaves no cursors.
+    // A group that is deleted or seeks may have been retaining messages, and leaves no cursors
+    // behind.
     if (!changes.groups().endedEpochs().isEmpty()
         || (policies != null && policies.version() != version)) {
       mustWalk = true;
@@ -141,7 +140,7 @@ final class Sweeper {
       version = retention.version();
       walk = new SubjectWalk(reader, retention.policies());
     }
-    // A page of each kind, so that neither can starve the other.
+    // Take a page of each kind, so that neither can starve the other.
     List<Subject> subjects = new ArrayList<>();
     while (!due.isEmpty() && subjects.size() < SubjectWalk.PAGE) {
       subjects.add(due.remove());
@@ -176,7 +175,7 @@ final class Sweeper {
         .propose(new ApplyRetention(first, prefixes))
         .thenComposeAsync(
             outcome -> {
-              // New groups may have made it too costly in the meantime.
+              // New groups may have made the command too costly in the meantime.
               int done = outcome.isApplied() ? first.size() : 0;
               return done == subjects.size()
                   ? CompletableFuture.completedFuture(outcome)

@@ -7,17 +7,16 @@ import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.time.Scheduler;
 
-/** This node's sweepers, one for each shard, on one thread. Any thread; nothing blocks. */
+/**  This node's sweepers, one per shard, on one thread. Thread-safe and non-blocking.
+ */
 public final class Sweepers implements ApplyListener, AutoCloseable {
   private final Scheduler thread;
   private final ReplicatedShards shards;
   private final List<Sweeper> byShard;
 
-  /**
-   * Starts nothing yet.
-   *
-   * @param clock the time of the cluster
-   */
+  /**  Creates the sweepers without starting them.
+ * @param clock the cluster clock
+ */
   public Sweepers(ReplicatedShards shards, InstantSource clock, Scheduler scheduler) {
     thread = scheduler.fork("retention", 1);
     this.shards = shards;

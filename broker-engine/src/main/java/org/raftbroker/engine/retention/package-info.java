@@ -1,6 +1,4 @@
-/**
- * Retention by pattern: the cluster's policies, and the leader's search for subjects from which
- * they remove something. The log decides what is removed.
+/**  Pattern-based retention: the cluster's policies, and the leader's scan for subjects with removable data. The state machine decides what is actually removed.
  */
 @NullMarked
 package org.raftbroker.engine.retention;

@@ -20,11 +20,7 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow
- * reader uses no more memory than a fast one. Subscriptions near the head share a tail of encoded
- * messages. Those further behind read the store, with the same code that resumes from an id.
- *
+/**  Delivers messages with cursors. A subscription is a position in a subject, not a queue, so a slow reader uses no more memory than a fast one. Subscriptions near the head share a tail of encoded messages. Subscriptions further behind read the store, with the same code that resumes from an ID. 
  * <p>Call {@link #start()} to send progress, and {@link #endAll} before {@link #close()}.
  */
 public final class CursorDelivery implements Delivery, AutoCloseable {
@@ -40,7 +36,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   // Set once, before endAll ends the existing subscriptions.
   private volatile @Nullable BrokerException ended;
 
-  /** Starts no threads yet. The clock decides which messages have expired. */
+  /**  Creates the instance without starting any threads. The clock decides which messages have expired.
+ */
   public CursorDelivery(
       Shards shards,
       Feeds feeds,
@@ -56,9 +53,10 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     this.progressInterval = config.progressInterval();
   }
 
-  /** Starts to send progress frames and to check the source of each subject. */
+  /**  Starts sending progress frames and checking each subject's message source.
+ */
   public void start() {
-    // The client expects a frame in every interval; a fifth of it is reserved for the way there.
+    // The client expects a frame in every interval; a fifth of it is reserved for network latency.
     Duration period = progressInterval.multipliedBy(4).dividedBy(5);
     reads.threads.repeat("subscription-progress", period, period, this::checkSubscriptions);
     reads.threads.repeat("subscription-sources", SOURCE_PERIOD, SOURCE_PERIOD, this::checkSources);
@@ -72,7 +70,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
   @Override
   public CompletableFuture<Subscription> subscribe(
       Subject subject, Start start, boolean progress, Outbound outbound) {
-    // First of all, so that the tail receives everything applied from now on.
+    // Join first, so that the tail receives everything applied from now on.
     SubscribedSubject subscribed = subjects.join(subject);
     Subscription.For whom =
         progress ? Subscription.For.CLIENT_WITH_PROGRESS : Subscription.For.CLIENT;
@@ -130,11 +128,12 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     // The subject's head is known now. Follow it before the subscription starts, or the
     // subscription could miss messages after the head.
     subscribed.followElsewhere();
-    // The first id is not enough for a time that has not come yet.
+    // The first ID alone is not sufficient if the start time is in the future.
     long fromMillis = start instanceof Start.FromTime from ? from.millis() : 0;
     var subscription = new Subscription(subscribed, resolved, fromMillis, whom, outbound, context);
     subscribed.add(subscription, outbound.executor());
-    // Read after the subscription was added: either endAll sees it there, or this sees the end.
+    // Read after adding the subscription, so that either endAll sees the subscription or this code
+    // sees the error.
     BrokerException refusal = ended;
     if (refusal != null) {
       subscription.cancel();
@@ -185,16 +184,15 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     reads.threads.execute(() -> ofShard(shard).forEach(CursorDelivery::feed));
   }
 
-  /**
-   * Records that this node has learned of a split, after which subjects may need another source.
-   */
+  /**  Records that this node has learned of a split, after which subjects may need a different message source.
+ */
   public void onSplit() {
     reads.threads.execute(() -> subjects.all().forEach(CursorDelivery::feedAfterSplit));
   }
 
   private static void feedAfterSplit(SubscribedSubject subscribed) {
     feed(subscribed);
-    // The new replica may have started before the subject counted as its own.
+    // The new replica may have started before the subject was mapped to its shard.
     readHeadThen(subscribed, LoopSubscriptions::wake);
   }
 
@@ -215,7 +213,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     return reached;
   }
 
-  /** Returns the subscriptions of clients, without those of other nodes. */
+  /**  Returns the client subscriptions, excluding peer subscriptions.
+ */
   private Stream<Subscription> ofClients() {
     return subjects.all().stream()
         .flatMap(SubscribedSubject::subscriptions)
@@ -235,7 +234,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
 
   @Override
   public List<SubscriptionStatus> furthestBehind(int limit) {
-    // Ordered by rising lag, so that the subscription with the smallest lag is removed first.
+    // Ordered by ascending lag, so that the subscription with the smallest lag is removed first.
     var furthest = new PriorityQueue<>(Comparator.comparingLong(SubscriptionStatus::lag));
     ofClients()
         .forEach(
@@ -265,7 +264,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     return tails.bytes();
   }
 
-  /** Returns how many runs of messages are in memory between the store and a transport. */
+  /**  Returns the number of message batches that have been read from the store but not yet sent.
+ */
   int runsInMemory() {
     return reads.runsInMemory();
   }
@@ -286,7 +286,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     }
   }
 
-  /** Ends the subscriptions of a shard that no replica serves: waiting would be useless. */
+  /**  Ends the subscriptions of a shard that has no serving replica, because waiting would not help.
+ */
   private void endAllOf(Shard shard, String problem) {
     var reason =
         new BrokerException(
@@ -298,11 +299,8 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
     ofShard(shard.number()).forEach(subscribed -> subscribed.endAll(reason));
   }
 
-  /**
-   * Checks whether each subject's messages come from the right node, and whether the nodes that
-   * follow it here know its head. {@link #onReplicaChanged} reports when a replica starts or stops
-   * serving, but a subscription that starts at the same moment could miss that.
-   */
+  /**  Checks whether each subject's messages come from the right node, and whether the nodes that follow it through this node know its head. {@link #onReplicaChanged} reports when a replica starts or stops serving, but a subscription that starts at the same moment could miss that.
+ */
   private void checkSources() {
     for (SubscribedSubject subscribed : subjects.all()) {
       feed(subscribed);
@@ -346,7 +344,7 @@ public final class CursorDelivery implements Delivery, AutoCloseable {
       if (!subscribed.shard().servesElsewhere()) {
         subscribed.endAll(subscribed.refusal(e));
       }
-      return; // another node will be followed
+      return; // the subject will be followed on another node
     }
     subscribed.loops().forEach(action);
   }

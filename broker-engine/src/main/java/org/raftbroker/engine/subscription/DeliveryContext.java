@@ -2,6 +2,7 @@ package org.raftbroker.engine.subscription;
 
 import java.time.InstantSource;
 
-/** What all subscriptions of a node share. */
+/**  Dependencies shared by all subscriptions on a node.
+ */
 record DeliveryContext(
     ReadThreads reads, int maxReadBytes, InstantSource clock, DeliveryObserver observer) {}

@@ -2,6 +2,7 @@ package org.raftbroker.engine.subscription;
 
 /** Observes deliveries for metrics. Called on outbound executors; must not block. */
 public interface DeliveryObserver {
-  /** A run of messages was handed to the transport of one subscription. */
+  /**  Called when a batch of messages has been handed to a subscription's transport.
+ */
   void onDelivered(int messages, long frameBytes);
 }

@@ -1,4 +1,5 @@
 package org.raftbroker.engine.subscription;
 
-/** How far the slowest subscription, and all together, are behind their subjects' heads, in ids. */
+/**  The maximum and total lag of subscriptions behind their subjects' heads, in IDs.
+ */
 public record Lag(long max, long total) {}

@@ -9,13 +9,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.raftbroker.message.BrokerException;
 
-/**
- * The subscriptions of one subject on one event loop. They are woken together, because a hand-off
- * to another thread costs more than sending a message: a hundred subscriptions need one hand-off,
- * and none if one is already pending. Any thread, unless stated otherwise.
+/**  The subscriptions of one subject on one event loop. They are woken together, because a hand-off to another thread costs more than sending a message: a hundred subscriptions need one hand-off, and none if one is already pending. Thread-safe, unless stated otherwise.
  */
 final class LoopSubscriptions {
-  /** Most bytes of broadcasts that may wait for the loop; beyond, its clients miss them. */
+  /**  Maximum size of broadcasts queued for the event loop. Further broadcasts are dropped for its clients.
+ */
   private static final long MAX_WAITING_BROADCAST_BYTES = 4 << 20;
 
   private final Executor loop;
@@ -52,7 +50,8 @@ final class LoopSubscriptions {
     onLoop(() -> progress(false));
   }
 
-  /** Sends the head to the nodes that follow. Needed when the head moves without a new message. */
+  /**  Sends the head to the peers that follow the subject. Needed when the head moves without a new message.
+ */
   void tellNodes() {
     onLoop(() -> progress(true));
   }
@@ -104,7 +103,8 @@ final class LoopSubscriptions {
     try {
       loop.execute(task);
     } catch (RejectedExecutionException e) {
-      // The loop has ended, and its connections with it: no client is left to receive the end.
+      // The event loop has shut down along with its connections, so there is no client left to
+      // notify.
       subscriptions.forEach(Subscription::cancel);
     }
   }

@@ -4,16 +4,12 @@ import java.util.concurrent.RejectedExecutionException;
 import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
-/**
- * The threads that read stores for subscriptions, so that no event loop and no apply thread waits
- * for a disk. Any thread; nothing blocks.
- *
- * <p>They limit the runs of messages that have been read but not sent, over all subscriptions: a
- * read starts when one of the {@link Permits} is free. Reads that wait for the archive or for
- * another node have their own permits, so they cannot delay reads of the local store.
+/**  The threads that read stores for subscriptions, so that no event loop and no apply thread waits for a disk. Thread-safe and non-blocking. 
+ * <p>They limit the number of message batches that have been read but not sent, across all subscriptions: a read starts when one of the {@link Permits} is free. Reads that wait for the archive or for another node have their own permits, so they cannot delay reads of the local store.
  */
 final class ReadThreads implements AutoCloseable {
-  /** More than one, so that a thread can read the next run while an event loop sends. */
+  /**  More than one, so that a thread can read the next batch while an event loop sends.
+ */
   static final int RUNS_A_THREAD = 4;
 
   /** For tasks that read no messages. */
@@ -35,7 +31,8 @@ final class ReadThreads implements AutoCloseable {
     return here.taken() + elsewhere.taken();
   }
 
-  /** Ends the threads. Reads that wait for a permit are dropped. */
+  /**  Stops the threads. Reads that are waiting for a permit are dropped.
+ */
   @Override
   public void close() {
     here.close();
@@ -43,11 +40,8 @@ final class ReadThreads implements AutoCloseable {
     threads.close();
   }
 
-  /**
-   * Permits for a fixed number of runs in memory. While a subscription waits for a permit, it holds
-   * only its cursor. It waits for one permit at a time, so the queue is never longer than the
-   * number of subscriptions. Tenants take turns.
-   */
+  /**  Permits for a fixed number of message batches in memory. While a subscription waits for a permit, it holds only its cursor. It waits for one permit at a time, so the queue is never longer than the number of subscriptions. Tenants are served round-robin.
+ */
   final class Permits {
     private final int count;
 
@@ -77,7 +71,8 @@ final class ReadThreads implements AutoCloseable {
       free--;
     }
 
-    /** Frees the permit, after the run was sent or dropped. */
+    /**  Releases the permit after the batch has been sent or dropped.
+ */
     synchronized void leave() {
       Runnable next = waiting.poll();
       if (next == null || closed) {

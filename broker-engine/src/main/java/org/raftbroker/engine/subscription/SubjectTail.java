@@ -6,14 +6,8 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 
-/**
- * The newest messages of one subject, shared by all its subscriptions. It has no gaps: each message
- * names the one before it, which proves this. The shard's apply thread adds messages. Any apply
- * thread may remove the oldest ones when the node's memory for tails is full. Any thread reads it
- * without a lock.
- *
- * <p>A message that alone exceeds the limit is not kept, and neither is anything before it.
- * Subscriptions then read the store.
+/**  A cache of the newest messages of one subject, shared by all its subscriptions. It has no gaps, which is verified through each message's previous ID. The shard's apply thread adds messages. Any apply thread may remove the oldest ones when the node's memory for tails is full. Reads are lock-free. 
+ * <p>A message that alone exceeds the limit is not kept, and neither is anything before it. Subscriptions then read the store.
  */
 final class SubjectTail {
   private static final TailChunk[] EMPTY = {};
@@ -22,10 +16,10 @@ final class SubjectTail {
 
   private final TailMemory memory;
 
-  // Replaced as a whole and never changed, under the monitor of memory.
+  // Copy-on-write; replaced while holding the monitor of "memory".
   private volatile TailChunk[] chunks = EMPTY;
 
-  // Guarded by the monitor of memory.
+  // Guarded by "memory".
   private long bytes;
   private long lastId;
   private boolean closed;
@@ -34,13 +28,9 @@ final class SubjectTail {
     this.memory = memory;
   }
 
-  /**
-   * Adds messages of this subject. Messages that it had before are ignored: a replica that is being
-   * rebuilt applies its log again. If a message is missing before one of the new ones, all older
-   * messages are dropped, so that no reader skips the gap.
-   *
-   * @param messages in rising order of ids
-   */
+  /**  Adds messages of this subject. Duplicates are ignored, because a replica that is being rebuilt replays its log. If a message is missing before one of the new ones, all older messages are dropped, so that no reader skips the gap.
+ * @param messages in ascending ID order
+ */
   void append(List<StoredMessage> messages) {
     synchronized (memory) {
       if (closed) {
@@ -62,7 +52,7 @@ final class SubjectTail {
     TailChunk[] now = chunks;
     TailChunk last = now.length == 0 ? null : now[now.length - 1];
     if (last == null || last.isFull(memory.chunkBytes())) {
-      // Small at first: most subjects are quiet, and there may be many.
+      // Start small: most subjects are quiet, and there may be many.
       int capacity =
           last == null ? FIRST_CHUNK_MESSAGES : Math.min(MAX_CHUNK_MESSAGES, 2 * last.size());
       TailChunk chunk = new TailChunk(this, message, capacity);
@@ -80,7 +70,8 @@ final class SubjectTail {
     }
   }
 
-  /** Removes the oldest chunk. Called under the monitor of memory. */
+  /**  Removes the oldest chunk. The caller must hold the monitor of {@code memory}.
+ */
   void dropOldest() {
     TailChunk[] now = chunks;
     chunks = now.length == 1 ? EMPTY : Arrays.copyOfRange(now, 1, now.length);
@@ -97,7 +88,8 @@ final class SubjectTail {
     }
   }
 
-  /** Removes all messages and keeps no new ones. */
+  /**  Removes all messages and stops caching new messages.
+ */
   void close() {
     synchronized (memory) {
       closed = true;
@@ -105,12 +97,9 @@ final class SubjectTail {
     }
   }
 
-  /**
-   * Returns the first message whose id is at least {@code id}.
-   *
-   * @return null if this tail cannot tell, because it starts after {@code id} or ends before it.
-   *     The store then has the message, unless {@code id} is above the head
-   */
+  /**  Returns the first message whose ID is at least {@code id}.
+ * @return null if this tail cannot tell, because it starts after {@code id} or ends before it. The store then has the message, unless {@code id} is above the head
+ */
   @Nullable StoredMessage firstAtOrAfter(long id) {
     TailChunk[] now = chunks;
     if (now.length == 0 || id < now[0].firstId) {

@@ -25,9 +25,7 @@ import org.raftbroker.storage.StoreException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * A subject with subscriptions on this node: its tail and the source that fills it, its head as far
- * as delivery knows, and the subscriptions by event loop. Any thread, unless stated otherwise.
+/**  A subject with subscriptions on this node: its tail and the source that fills it, its last known head, and the subscriptions by event loop. Thread-safe, unless stated otherwise.
  */
 final class SubscribedSubject implements Feeds.Receiver {
   private static final Logger log = LoggerFactory.getLogger(SubscribedSubject.class);
@@ -40,11 +38,11 @@ final class SubscribedSubject implements Feeds.Receiver {
   private final AtomicLong head = new AtomicLong();
   private final Map<Executor, LoopSubscriptions> loops = new ConcurrentHashMap<>();
 
-  // The number of subscriptions, including those that are not in place yet. Only touched by
+  // The number of subscriptions, including those that are not established yet. Confined to
   // SubscribedSubjects, one thread at a time.
   int members;
 
-  // Only touched on the shard's apply thread; around a split, on those of both halves.
+  // Confined to the shard's apply thread, or during a split to the apply threads of both halves.
   private volatile boolean touched;
 
   // Guarded by this. If not null, messages come from another node.
@@ -66,10 +64,8 @@ final class SubscribedSubject implements Feeds.Receiver {
     return shards.of(subject);
   }
 
-  /**
-   * Returns the highest known id: at least the id of each message that the tail received or a read
-   * returned. A message up to the head that is not in the tail is in the store.
-   */
+  /**  Returns the highest known ID: at least the ID of each message that the tail received or a read returned. A message up to the head that is not in the tail is in the store.
+ */
   long head() {
     return head.get();
   }
@@ -82,7 +78,8 @@ final class SubscribedSubject implements Feeds.Receiver {
     return subscriptions().anyMatch(Subscription::wantsProgress);
   }
 
-  /** Returns whether other nodes follow the subject here. */
+  /**  Returns whether other nodes follow the subject through this node.
+ */
   boolean isFollowed() {
     return subscriptions().anyMatch(Subscription::isOfANode);
   }
@@ -91,20 +88,20 @@ final class SubscribedSubject implements Feeds.Receiver {
     return loops.values().stream().flatMap(loop -> loop.all().stream());
   }
 
-  /**
-   * Adds new messages without waking the subscriptions. Returns whether this is the first call
-   * since the last {@link #wake()}. Only on the shard's apply thread.
-   */
+  /**  Adds new messages without waking the subscriptions. Returns whether this is the first call since the last {@link #wake()}. Must be called on the shard's apply thread.
+ */
   boolean append(List<StoredMessage> messages) {
     tail.append(messages);
-    // After the tail, so that every thread that sees this head finds the messages there.
+    // Raise the head after updating the tail, so that every thread that sees this head finds the
+    // messages there.
     raiseHead(messages.get(messages.size() - 1).id());
     boolean first = !touched;
     touched = true;
     return first;
   }
 
-  /** Makes every subscription check for new messages. Only on the shard's apply thread. */
+  /**  Makes every subscription check for new messages. Must be called on the shard's apply thread.
+ */
   void wake() {
     touched = false;
     wakeAll();
@@ -114,10 +111,8 @@ final class SubscribedSubject implements Feeds.Receiver {
     loops.values().forEach(LoopSubscriptions::wake);
   }
 
-  /**
-   * Follows the subject at another node while this node has no serving replica. It starts after the
-   * head, because older messages are in the tail or can be read. Never blocks.
-   */
+  /**  Follows the subject on another node while this node has no serving replica. It starts after the head, because older messages are in the tail or can be read. Never blocks.
+ */
   void followElsewhere() {
     synchronized (this) {
       Shard shard = shard();
@@ -133,11 +128,8 @@ final class SubscribedSubject implements Feeds.Receiver {
     }
   }
 
-  /**
-   * Selects the source of messages: this node's replica while it serves, otherwise another node.
-   * Locally applied messages always reach the tail, so both sources may deliver the same messages
-   * for a moment; the tail ignores duplicates. May read from disk.
-   */
+  /**  Selects the source of messages: this node's replica while it is serving, otherwise another node. Locally applied messages always reach the tail, so both sources may deliver the same messages for a moment; the tail ignores duplicates. May read from disk.
+ */
   void feed() {
     if (!shard().servesHere()) {
       followElsewhere();
@@ -163,7 +155,8 @@ final class SubscribedSubject implements Feeds.Receiver {
   @Override
   public void onMessages(List<StoredMessage> messages) {
     tail.append(messages);
-    // After the tail, so that every thread that sees this head finds the messages there.
+    // Raise the head after updating the tail, so that every thread that sees this head finds the
+    // messages there.
     raiseHead(messages.get(messages.size() - 1).id());
     wakeAll();
   }
@@ -195,13 +188,9 @@ final class SubscribedSubject implements Feeds.Receiver {
     raiseHead(shard().headHere(subject));
   }
 
-  /**
-   * Reads messages for a subscription. May read from disk before it returns.
-   *
-   * @return fails with a {@link BrokerException} if no replica reaches this subject's head, because
-   *     the shard has lost its store and is being rebuilt; waiting would mean to repeat the read
-   *     again and again. Also fails if the archive has the messages and does not answer
-   */
+  /**  Reads messages for a subscription. May read from disk before it returns.
+ * @return fails with a {@link BrokerException} if no replica reaches this subject's head, because the shard has lost its store and is being rebuilt; waiting would mean retrying the read indefinitely. Also fails if the archive has the messages and does not respond
+ */
   CompletableFuture<MessageRange> read(long fromId, int maxBytes) {
     long known = head();
     return shard()
@@ -251,7 +240,7 @@ final class SubscribedSubject implements Feeds.Receiver {
     if (start instanceof Start.New) {
       return CompletableFuture.completedFuture(bounds.head() + 1);
     }
-    // Not before the first id, even if the tail still has messages that were purged.
+    // Never start before the first ID, even if the tail still has messages that were purged.
     return CompletableFuture.completedFuture(
         start instanceof Start.FromId from
             ? Math.max(from.id(), bounds.firstId())
@@ -312,7 +301,7 @@ final class SubscribedSubject implements Feeds.Receiver {
           .addKeyValue("cause", cause.getMessage())
           .log("subscription ended because the store cannot be read");
     } else {
-      // A defect of the broker. Continuing could skip messages, so the stream ends.
+      // A bug in the broker. Continuing could skip messages, so the stream ends.
       log.atError()
           .setCause(cause)
           .addKeyValue("shard", shard().number())

@@ -11,29 +11,20 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
 
-/**
- * One client's stream as a cursor: the subject and the next id. It has no queue. While the
- * transport is ready, it sends the next message, from the subject's tail or, if the cursor is
- * further behind, from the store. While the transport is not ready, it holds no messages.
- *
- * <p>After a read of the store, it sends as many messages as the transport accepts, drops the rest
- * and reads them again when the transport is ready. The next read is only as large as what was
- * accepted. Reads grow again while the transport would accept more.
- *
- * <p>It sends progress only after it has sent everything up to the head: the first time that this
- * is so, and after each call of {@link #progress}. A subscription that is behind sends none: its
- * messages already show that the stream is alive. A progress frame thus always means what the
- * contract says: no more messages will come up to the head that it names.
- *
+/**  One client's stream as a cursor: the subject and the next ID. It has no queue. While the transport is ready, it sends the next message, from the subject's tail or, if the cursor is further behind, from the store. While the transport is not ready, it holds no messages. 
+ * <p>After a store read, it sends as many messages as the transport accepts, drops the rest and reads them again when the transport is ready. The next read is only as large as what was accepted. Reads grow again while the transport would accept more. 
+ * <p>It sends progress only after it has sent everything up to the head: when it first catches up, and after each call of {@link #progress}. A subscription that is behind sends none: its messages already show that the stream is alive. A progress frame thus always means what the public API says: no more messages will come up to the reported head. 
  * <p>All methods run on its executor, unless stated otherwise.
  */
 public final class Subscription {
-  /** After this much, other tasks of the event loop get their turn. */
+  /**  After this many messages, the subscription yields to other event loop tasks.
+ */
   private static final int RUN_MESSAGES = 256;
 
   private static final long RUN_BYTES = 256 * 1024;
 
-  /** Half of what gRPC's transport accepts before it is not ready. */
+  /**  Half of the amount that gRPC's transport buffers before it stops being ready.
+ */
   private static final int FIRST_READ_BYTES = 16 * 1024;
 
   private static final int MIN_READ_BYTES = 4 * 1024;
@@ -57,8 +48,8 @@ public final class Subscription {
   private volatile boolean stalled;
   private volatile long behindSinceMillis;
 
-  // Only touched on the executor.
-  // Messages published before this log time are skipped; 0 once a later one was seen.
+  // Confined to the executor. Messages published before this log time are skipped; 0 once a later
+  // one was seen.
   private long fromMillis;
   private long lastSeenId;
   private int readBytes;
@@ -86,7 +77,8 @@ public final class Subscription {
     this.readBytes = Math.min(FIRST_READ_BYTES, context.maxReadBytes());
   }
 
-  /** Continues, because the transport accepts more now. */
+  /**  Resumes sending once the transport is ready again.
+ */
   public void onReady() {
     stalled = false;
     drain();
@@ -127,7 +119,7 @@ public final class Subscription {
     boolean caughtUp = tailEnded && run.next > head;
     if (caughtUp && progressDue) {
       progressDue = false;
-      // A message is in the tail a moment before the head includes it.
+      // A message is added to the tail slightly before the head is raised.
       outbound.sendProgress(Math.min(run.next - 1, Math.max(lastSeenId, subject.head())));
       run.flushes = true;
     }
@@ -167,7 +159,8 @@ public final class Subscription {
     }
   }
 
-  /** Ends it without telling the client; returns false if it had already ended. Any thread. */
+  /**  Cancels the subscription without notifying the client; returns false if it had already ended. Thread-safe.
+ */
   public boolean cancel() {
     if (!closed.compareAndSet(false, true)) {
       return false;
@@ -185,17 +178,20 @@ public final class Subscription {
     return whom == For.NODE;
   }
 
-  /** Returns whether the transport was not ready at the last check. Any thread. */
+  /**  Returns whether the transport was not ready at the last check. Thread-safe.
+ */
   boolean isStalled() {
     return stalled;
   }
 
-  /** Returns how many ids it is behind the head. Any thread. */
+  /**  Returns how many IDs the subscription is behind the head. Thread-safe.
+ */
   long lag() {
     return Math.max(0, subject.head() - (nextId - 1));
   }
 
-  /** Returns its current state. Any thread. */
+  /**  Returns the subscription's current state. Thread-safe.
+ */
   SubscriptionStatus status() {
     long head = subject.head();
     long next = nextId;
@@ -243,7 +239,8 @@ public final class Subscription {
     }
   }
 
-  /** Runs on a reading thread. Reads the local store, or waits for the archive or another node. */
+  /**  Runs on a read thread. Reads the local store, or waits for the archive or another node.
+ */
   private void readWhereItIs(ReadThreads.Permits here, long fromId, int maxBytes) {
     if (subject.shard().isStoredHere(subject.subject, fromId)) {
       readRun(here, fromId, maxBytes);
@@ -258,7 +255,8 @@ public final class Subscription {
     }
   }
 
-  /** Runs on a reading thread. */
+  /**  Runs on a read thread.
+ */
   private void readRun(ReadThreads.Permits permits, long fromId, int maxBytes) {
     CompletableFuture<MessageRange> read;
     try {
@@ -277,7 +275,8 @@ public final class Subscription {
             });
   }
 
-  /** Runs on the thread that has read. */
+  /**  Runs on the thread that performed the read.
+ */
   private void handOver(ReadThreads.Permits permits, Runnable result) {
     boolean accepted =
         onExecutor(
@@ -321,7 +320,7 @@ public final class Subscription {
       executor.execute(task);
       return true;
     } catch (RejectedExecutionException e) {
-      cancel(); // the event loop has ended, and the client's connection with it
+      cancel(); // the event loop has shut down, closing the client's connection
       return false;
     }
   }
@@ -339,10 +338,8 @@ public final class Subscription {
       return seen >= RUN_MESSAGES || bytes >= RUN_BYTES;
     }
 
-    /**
-     * Sends a message, or skips it if it is too early or has expired; returns false if there is no
-     * room for it.
-     */
+    /**  Sends a message, or skips it if it precedes the start time or has expired; returns false if there is no room for it.
+ */
     boolean take(StoredMessage message) {
       if (fromMillis != 0 && MessageFrame.publishedAtMillis(message.frame()) >= fromMillis) {
         fromMillis = 0; // log time never decreases

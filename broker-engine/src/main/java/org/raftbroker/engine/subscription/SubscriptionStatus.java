@@ -2,12 +2,10 @@ package org.raftbroker.engine.subscription;
 
 import org.raftbroker.message.Subject;
 
-/**
- * The state of a client's subscription, for people.
- *
- * @param nextId the next id to send, if a message with it exists
- * @param headId the highest id of its subject that this node knows
- * @param behindSinceMillis since when it has always had unsent messages; 0 if it has none
+/**  The state of a client's subscription, for operators.
+ * @param nextId the next ID to send, if a message with it exists
+ * @param headId the highest ID of its subject that this node knows
+ * @param behindSinceMillis the time since which the subscription has been continuously behind; 0 if it is caught up
  * @param stalled whether the client's transport was not ready at the last attempt
  */
 public record SubscriptionStatus(

@@ -3,12 +3,11 @@ package org.raftbroker.engine.subscription;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 
-/**
- * Consecutive messages of a tail. Messages are only added at the end, under the monitor of {@link
- * TailMemory}. Any thread reads without a lock.
+/**  Consecutive messages of a tail. Messages are only added at the end, under the monitor of {@link TailMemory}. Reads are lock-free.
  */
 final class TailChunk {
-  /** Memory of a message besides its frame: its object, the array's header and its slot here. */
+  /**  Per-message overhead in addition to the frame: the object, the array header and the slot in this chunk.
+ */
   private static final long MESSAGE_OVERHEAD = 64;
 
   final SubjectTail tail;
@@ -21,7 +20,8 @@ final class TailChunk {
   // Written after the messages that it counts, so that a thread that reads it sees them.
   private volatile int size;
 
-  /** Creates a chunk with its first message and room for {@code capacity}. */
+  /**  Creates a chunk with its first message and room for {@code capacity} messages.
+ */
   TailChunk(SubjectTail tail, StoredMessage first, int capacity) {
     this.tail = tail;
     this.messages = new StoredMessage[capacity];
@@ -56,11 +56,12 @@ final class TailChunk {
     size = at + 1;
   }
 
-  /** Returns the first message whose id is at least {@code id}; null if all ids are lower. */
+  /**  Returns the first message whose ID is at least {@code id}, or null if all IDs are lower.
+ */
   @Nullable StoredMessage firstAtOrAfter(long id) {
     int low = 0;
     int high = size;
-    // Without reserved ids in between, a message's position follows from its id.
+    // Without reserved IDs in between, a message's position follows from its ID.
     long guess = id - firstId;
     if (guess >= 0 && guess < high && messages[(int) guess].id() == id) {
       return messages[(int) guess];

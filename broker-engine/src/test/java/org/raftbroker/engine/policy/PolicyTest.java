@@ -43,7 +43,7 @@ final class PolicyTest {
   }
 
   @Test
-  void aNewKeyDoesNotInheritThePermissionsOfItsName() throws IOException {
+  void newKeyDoesNotInheritPermissionsOfRevokedKeyWithSameName() throws IOException {
     assertThat(after(KEY, GRANT, "revoke_key: 'shop'", KEY).allows(SHOP, Action.PUBLISH, ORDER))
         .isFalse();
   }
@@ -69,13 +69,13 @@ final class PolicyTest {
   }
 
   @Test
-  void retriesChangeNothing() throws IOException {
+  void retriedChangesAreIdempotent() throws IOException {
     assertThat(after(KEY, KEY, GRANT, GRANT, TENANT, TENANT).stored())
         .isEqualTo(after(KEY, GRANT, TENANT).stored());
   }
 
   @Test
-  void aTenantKeepsWhatAChangeLeavesOut() throws IOException {
+  void tenantUpdatePreservesOmittedFields() throws IOException {
     Policy policy = after(TENANT, "set_tenant {name: 'acme' messages_per_second: 0}");
 
     assertThat(policy.tenantOf(new Subject("acme.a.b")))
@@ -103,7 +103,7 @@ final class PolicyTest {
           set_tenant {name: 'acme' max_subscriptions: -1}               | negative
           delete_tenant: 'b'                                            | no tenant
           """)
-  void refusesAChangeThatCannotBeMeant(String change, String why) {
+  void rejectsInvalidChanges(String change, String why) {
     assertThatThrownBy(() -> after(KEY, GRANT, TENANT, change))
         .isInstanceOf(BrokerException.class)
         .hasMessageContaining(why);

@@ -10,7 +10,7 @@ import org.raftbroker.proto.log.LogDeadLetter;
 
 class GroupFormatTest {
   @Test
-  void everySettingOfTheApiSurvivesTheLog() {
+  void allApiSettingsRoundTripThroughTheLogFormat() {
     GroupSettings settings =
         GroupSettings.newBuilder()
             .addSubjects("jobs.>")

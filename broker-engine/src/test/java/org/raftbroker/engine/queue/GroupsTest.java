@@ -17,13 +17,14 @@ import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.raft.command.Command.ReplaceGroup;
 
-/** One node that leads two shards with real stores. */
+/**  Tests one node that leads two shards with real stores.
+ */
 final class GroupsTest {
 
   private static final Duration BOUND = Duration.ofSeconds(30);
 
   @Test
-  void copiesThatADeadNodeLeftBehindAreRepaired(@TempDir Path directory) {
+  void repairsStaleGroupCopiesAfterANodeCrash(@TempDir Path directory) {
 
     try (LeaderOfOne original = new LeaderOfOne(directory.resolve("0"), 1 << 20);
         LeaderOfOne copy = new LeaderOfOne(directory.resolve("1"), 1 << 20, 1)) {

@@ -27,13 +27,13 @@ class LeadersTest {
 
   @ParameterizedTest
   @EnumSource(names = {"NO_QUORUM", "TIMED_OUT", "REPLICA_UNAVAILABLE"})
-  void asksAgainAfterAnOutage(Reason reason) {
+  void retriesAfterAnOutage(Reason reason) {
     assertThat(askLeaderThatRefusesOnce(reason).hasRefusal()).isFalse();
   }
 
   @ParameterizedTest
   @EnumSource(names = {"GROUP_NOT_FOUND", "DISK_FULL", "CONFLICT"})
-  void passesOtherRefusalsOn(Reason reason) {
+  void propagatesNonRetryableErrors(Reason reason) {
     assertThatThrownBy(() -> askLeaderThatRefusesOnce(reason))
         .extracting(BrokerException::reasonOf)
         .isEqualTo(reason);

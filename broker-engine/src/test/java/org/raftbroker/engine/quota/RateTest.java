@@ -9,7 +9,7 @@ final class RateTest {
   private final Rate rate = new Rate(0);
 
   @Test
-  void admitsItsRateAndOneSecondMoreHoweverLongItWasIdle() {
+  void limitsBurstToOneSecondOfTokensAfterIdling() {
     int admitted = 0;
     for (long millis = 60_000; millis < 70_000; millis++) {
       if (rate.waitMillis(100, millis * MILLI) == 0) {
@@ -22,7 +22,7 @@ final class RateTest {
   }
 
   @Test
-  void aLargeRequestIsPaidForAfterwards() {
+  void oversizedRequestDelaysLaterRequests() {
     rate.use(500);
 
     assertThat(rate.waitMillis(100, 0)).isEqualTo(4_001);

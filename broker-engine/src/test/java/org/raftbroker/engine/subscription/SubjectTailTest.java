@@ -31,7 +31,7 @@ final class SubjectTailTest {
   private static final int KIB = 1024;
 
   @Test
-  void emptyTailCannotTell() {
+  void emptyTailReturnsNull() {
     var tail = new SubjectTail(new TailMemory(64 * KIB, 64 * KIB));
 
     assertThat(tail.firstAtOrAfter(1)).isNull();
@@ -65,7 +65,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void oldestGoWhenTheSubjectHasTooMuch() {
+  void evictsOldestMessagesWhenSubjectExceedsItsLimit() {
     var memory = new TailMemory(1024 * KIB, 64 * KIB);
     var tail = new SubjectTail(memory);
 
@@ -77,7 +77,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void busySubjectTakesTheMemoryOfAnIdleOne() {
+  void busySubjectEvictsMessagesOfIdleSubject() {
     var memory = new TailMemory(64 * KIB, 64 * KIB);
     var idle = new SubjectTail(memory);
     var busy = new SubjectTail(memory);
@@ -93,7 +93,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void messageThatAloneIsTooLargeIsNotKeptAndTheNextOneIs() {
+  void skipsOversizedMessageButCachesTheNext() {
     var memory = new TailMemory(64 * KIB, 64 * KIB);
     var tail = new SubjectTail(memory);
     tail.append(messages(1));
@@ -109,7 +109,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void messageThatWasGivenBeforeIsPassedOver() {
+  void ignoresDuplicateMessages() {
     var tail = new SubjectTail(new TailMemory(64 * KIB, 64 * KIB));
     tail.append(messages(1, 2, 3));
 
@@ -123,7 +123,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void missingMessageMakesItForgetWhatWasBefore() {
+  void gapDiscardsEarlierMessages() {
     var tail = new SubjectTail(new TailMemory(64 * KIB, 64 * KIB));
     tail.append(messages(1, 2, 3));
 
@@ -135,7 +135,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void resetLeavesNoHole() {
+  void resetLeavesNoGap() {
     var memory = new TailMemory(64 * KIB, 64 * KIB);
     var tail = new SubjectTail(memory);
     tail.append(messages(1, 2, 3));
@@ -149,7 +149,7 @@ final class SubjectTailTest {
   }
 
   @Test
-  void closedTailTakesNothing() {
+  void closedTailIgnoresAppends() {
     var memory = new TailMemory(64 * KIB, 64 * KIB);
     var tail = new SubjectTail(memory);
     tail.append(messages(1));
@@ -165,10 +165,8 @@ final class SubjectTailTest {
     return Stream.concat(LongStream.rangeClosed(1, 5).boxed(), Stream.of(System.nanoTime()));
   }
 
-  /**
-   * Several tails push each other's messages out of memory. Each has one writer, and readers
-   * without locks.
-   */
+  /**  Several tails push each other's messages out of memory. Each has one writer, and lock-free readers.
+ */
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
   void readersNeverMissAMessageWhileWritersEvict(long seed) {
@@ -201,7 +199,8 @@ final class SubjectTailTest {
     assertThat(memory.bytes()).isPositive();
   }
 
-  /** The messages of a subject, with some reserved ids, and how many are written so far. */
+  /**  The messages of a subject, with some reserved IDs, and how many are written so far.
+ */
   private static final class History {
     private final StoredMessage[] messages;
     private volatile int written;
@@ -262,10 +261,8 @@ final class SubjectTailTest {
     return requireNonNull(tail.firstAtOrAfter(id)).id();
   }
 
-  /**
-   * Returns messages of about 100 bytes. The first one follows directly after the id before its
-   * own.
-   */
+  /**  Returns messages of about 100 bytes. The first message's previous ID is its own ID minus one.
+ */
   private static List<StoredMessage> messages(long... ids) {
     return IntStream.range(0, ids.length)
         .mapToObj(i -> message(ids[i], i == 0 ? ids[0] - 1 : ids[i - 1], 60))

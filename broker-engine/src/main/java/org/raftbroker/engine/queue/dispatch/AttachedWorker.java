@@ -17,27 +17,23 @@ import org.raftbroker.proto.peer.DispatchRequest;
 import org.raftbroker.proto.peer.DispatchResponse;
 import org.raftbroker.proto.peer.DispatchedBatch;
 
-/**
- * A worker at the leader of one shard: what it holds, and its next frame. Only touched on the
- * dispatcher's thread.
+/**  A shard leader's state for one worker: its leases and its next outbound frame. Confined to the dispatcher's thread.
  */
 final class AttachedWorker {
-  /**
-   * Most bytes of batches that the worker's connection has not accepted yet. Leases of more would
-   * expire on the way.
-   */
+  /**  Maximum size of batches that the worker's connection has not accepted yet. With more, leases would expire in transit.
+ */
   private static final long MAX_UNREAD_BYTES = 512 * 1024;
 
-  /** Most messages that it holds, so that their leases fit into the frame with which it returns. */
+  /**  Maximum number of messages that a worker may hold, so that their leases fit in its reconnect frame.
+ */
   private static final int MAX_MESSAGES = 10_000;
 
-  /**
-   * What is unread for longer waits at the worker's node, which has its own limit, and must not
-   * delay other workers.
-   */
+  /**  Data that stays unread for longer is buffered on the worker's node, which has its own limit, and must not delay other workers.
+ */
   private static final long TRANSIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** Whether the log knows that it may hold leases. */
+  /**  Whether the log records that the worker may hold leases.
+ */
   enum Registration {
     NONE,
     PROPOSED,
@@ -48,11 +44,12 @@ final class AttachedWorker {
 
   private final Attach attach;
 
-  // Null once it is closed. Its batches may outlive the link by hours, but the link's call must
-  // not.
+  // Null once the link is closed. The worker's batches may outlive the link by hours, and must not
+  // keep its call in memory.
   private @Nullable Consumer<DispatchResponse> link;
 
-  /** Of its batches; includes those that have expired, until the worker shows that it is alive. */
+  /**  The tokens of the worker's batches. Expired batches are included until the worker shows that it is alive.
+ */
   private final Set<Long> tokens = new LinkedHashSet<>();
 
   private final Queue<SettleResults> unanswered = new ArrayDeque<>();
@@ -65,14 +62,14 @@ final class AttachedWorker {
   private boolean leaving;
 
   private int messages;
-  // It was told of work and has not answered yet.
+  // Whether the worker was offered work and has not responded yet.
   private boolean isAsked;
   private int stuckHandlers;
   private long heardNanos;
-  // Its last ping: when it arrived, and the time on its sender's clock.
+  // The arrival time and the sender's timestamp of the last ping.
   private long pingedNanos;
   private OptionalLong ping = OptionalLong.empty();
-  // The number of its last isolation, and whether its node has confirmed that one.
+  // The number of the last isolation request, and whether the worker's node has confirmed it.
   private int isolations;
   private boolean isolated;
   private boolean isolationIsConfirmed;
@@ -97,27 +94,32 @@ final class AttachedWorker {
     return worker().getName();
   }
 
-  /** Returns whether it has attached after another link of the same session. */
+  /**  Returns whether this link attached after another link of the same session.
+ */
   boolean succeeds(AttachedWorker other) {
     return generation() > other.generation();
   }
 
-  /** Returns a number that rises with each link of its session. */
+  /**  Returns a number that increases with each link of the worker's session.
+ */
   long generation() {
     return (long) worker().getReconnects() << Integer.SIZE | attach.getAttempt();
   }
 
-  /** Returns whether its leases are in the log, so that they do not depend on its link. */
+  /**  Returns whether the worker's leases are recorded in the log, so that they do not depend on its link.
+ */
   boolean isDurable() {
     return attach.getDurable();
   }
 
-  /** Returns whether it has been out of contact for so long that it loses its leases. */
+  /**  Returns whether the worker has been out of contact long enough to lose its leases.
+ */
   boolean hasTimedOut(long nowNanos) {
     return nowNanos - heardNanos > LeaderTerm.SESSION_NANOS;
   }
 
-  /** Does not count a time in which this node could not hear it. */
+  /**  Extends the worker's timeout by the time that this node was paused.
+ */
   void excuse(long pausedNanos) {
     heardNanos += pausedNanos;
   }
@@ -150,19 +152,22 @@ final class AttachedWorker {
     return worker().getConcurrency() - stuckHandlers;
   }
 
-  /** Returns whether it will have room for a suspect once it has settled what it holds. */
+  /**  Returns whether the worker will have capacity for a suspect once it has settled its current leases.
+ */
   boolean mayBeIsolated() {
     return accepts() && (messages == 0 ? tokens.size() : 0) < handlers();
   }
 
-  /** Stops new batches, also those of other shards. */
+  /**  Stops new batches for this worker, including batches from other shards.
+ */
   void isolate() {
     isolated = true;
     isolationIsConfirmed = false;
     frame().setIsolation(++isolations);
   }
 
-  /** Returns whether it was isolated, and may now receive batches again. */
+  /**  Lets the worker receive batches again, and returns whether it was isolated.
+ */
   boolean endIsolation() {
     boolean ends = isolated && !(holdsSuspect && messages > 0);
     if (ends) {
@@ -177,12 +182,14 @@ final class AttachedWorker {
     return isolated;
   }
 
-  /** Returns whether it is isolated and holds nothing, in any shard. */
+  /**  Returns whether the worker is isolated and holds no leases in any shard.
+ */
   boolean isAlone() {
     return isolated && isolationIsConfirmed && messages == 0 && mayBeIsolated();
   }
 
-  /** Records everything of a request but its settlements. */
+  /**  Processes a request, except for its settlements.
+ */
   void received(DispatchRequest request, long nowNanos) {
     heardNanos = nowNanos;
     if (request.hasPingNanos()) {
@@ -204,21 +211,22 @@ final class AttachedWorker {
     messages += messageCount;
   }
 
-  /** Records that one of its leases has ended. */
+  /**  Records that one of the worker's leases has ended.
+ */
   void dropLease() {
     messages--;
   }
 
-  /**
-   * Returns the bytes of large frames that are on their way, and therefore in the memory of nodes.
-   */
+  /**  Returns the size of the large frames that are in transit, and therefore occupy node memory.
+ */
   long transitBytes(long nowNanos) {
     return isClosed() || unreadBytes < Link.CONFIRMED_BYTES || nowNanos - sentNanos > TRANSIT_NANOS
         ? 0
         : unreadBytes;
   }
 
-  /** Counts a batch that {@link #send} will send. */
+  /**  Accounts for a batch that {@link #send} will send.
+ */
   void expect(DispatchedBatch content, long nowNanos) {
     sentNanos = nowNanos;
     unreadBytes += content.getSerializedSize();
@@ -226,7 +234,8 @@ final class AttachedWorker {
     holdsSuspect = content.getAlone();
   }
 
-  /** Takes back {@link #expect} for a batch that will not be sent. */
+  /**  Reverts {@link #expect} for a batch that will not be sent.
+ */
   void abandon(DispatchedBatch content) {
     unreadBytes -= content.getSerializedSize();
     lent += attach.getBorrows() ? 1 : 0;
@@ -254,10 +263,8 @@ final class AttachedWorker {
     unanswered.add(results);
   }
 
-  /**
-   * Asks a worker that several shards share for a slot. Returns false if it cannot be asked, or was
-   * asked before.
-   */
+  /**  Requests a slot from a worker that is shared by several shards. Returns false if the worker cannot be asked or was already asked.
+ */
   boolean offerWork() {
     if (!attach.getBorrows() || knowsOfWork || isolated || !accepts()) {
       return false;
@@ -272,15 +279,14 @@ final class AttachedWorker {
     return isAsked;
   }
 
-  /**
-   * Stops waiting for the answer to {@link #offerWork}: a silent node must not keep work from other
-   * workers.
-   */
+  /**  Stops waiting for the response to {@link #offerWork}: an unresponsive node must not withhold work from other workers.
+ */
   void stopAwaitingSlots() {
     isAsked = false;
   }
 
-  /** Returns the lent slots, so that other shards can use them. */
+  /**  Gives back the borrowed slots, so that other shards can use them.
+ */
   void returnSlots() {
     if (lent > 0) {
       frame().setReturned(lent);
@@ -289,11 +295,9 @@ final class AttachedWorker {
     }
   }
 
-  /**
-   * Sends what has accumulated, as one frame.
-   *
-   * @param heldUntilNanos until when no other leader gives its batches away
-   */
+  /**  Sends the accumulated output as one frame.
+ * @param heldUntilNanos the time before which no other leader will reassign the worker's batches
+ */
   void flush(long heldUntilNanos) {
     while (!unanswered.isEmpty() && unanswered.element().all.isDone()) {
       frame().addAllSettleStatuses(unanswered.remove().all.join());
@@ -304,7 +308,8 @@ final class AttachedWorker {
     }
     if (frame != null && link != null) {
       if (ping.isPresent()) {
-        // The ping was sent before it arrived, so its sender errs on the safe side.
+        // The ping was sent before it arrived, so the deadline that its sender computes is
+        // conservative.
         long heldNanos = Math.min(heldUntilNanos - pingedNanos, Link.HELD_NANOS);
         frame.setHeldUntilNanos(ping.getAsLong() + heldNanos);
       }
@@ -316,7 +321,8 @@ final class AttachedWorker {
     }
   }
 
-  /** Ends the link, and says why unless the other end has closed it. */
+  /**  Closes the link, and sends the reason unless the peer closed it first.
+ */
   void close(@Nullable BrokerException reason) {
     if (reason != null && link != null) {
       link.accept(DispatchResponse.newBuilder().setRefusal(reason.toProto()).build());

@@ -22,23 +22,24 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Finds the oldest due message of each group of a shard, also of those without workers. It reads
- * only the front of the index of pending work. Any thread; nothing blocks.
+/**  Finds the oldest due message of each group in a shard, including groups without workers. It reads only the front of the pending-work index. Thread-safe and non-blocking.
  */
 final class BacklogAges {
 
   private static final Duration PERIOD = Duration.ofSeconds(5);
 
-  /** After a group, the next one waits this many times as long as it took. */
+  /**  The pause after measuring a group, as a multiple of the time that the measurement took.
+ */
   private static final int PAUSE_FACTOR = 10;
 
-  /** Most reads of the archive per bucket of a group; beyond that, the age may be too low. */
+  /**  Maximum number of archive reads per group bucket. Beyond this limit, the age may be underestimated.
+ */
   private static final int MAX_ARCHIVE_READS = 16;
 
   private static final int PAGE = 16;
 
-  /** For a round over all groups, including pauses and reads from the archive. */
+  /**  The timeout for a round over all groups, including pauses and reads from the archive.
+ */
   private static final Duration TIMEOUT = Duration.ofMinutes(15);
 
   private final ReplicatedShard shard;
@@ -46,7 +47,7 @@ final class BacklogAges {
   private final Scheduler threads;
   private final BackgroundTask task;
   private final Map<Long, OldestMessage> byEpoch = new ConcurrentHashMap<>();
-  // Searches that callers wait for and that have not begun, by epoch. Callers share them.
+  // Requested searches that have not started yet, by epoch. Concurrent callers share a search.
   private final Map<Long, CompletableFuture<Void>> wanted = new ConcurrentHashMap<>();
 
   BacklogAges(ReplicatedShard shard, InstantSource clock, Scheduler threads) {
@@ -60,7 +61,8 @@ final class BacklogAges {
     threads.schedule(PERIOD, this::measureAll);
   }
 
-  /** Returns the result of the last search; an empty one without a backlog. */
+  /**  Returns the result of the last search, which is empty if the group has no backlog.
+ */
   OldestMessage last(Group group) {
     OldestMessage oldest = group.progress().backlog() == 0 ? null : byEpoch.get(group.epoch());
     return oldest == null ? OldestMessage.getDefaultInstance() : oldest;
@@ -122,11 +124,12 @@ final class BacklogAges {
     }
   }
 
-  /** The index has lower bounds, so this reads on until no entry can be older than the best. */
+  /**  Measures a group. The index stores only lower bounds, so the scan continues until no entry can be older than the oldest message found.
+ */
   private CompletableFuture<Void> measure(Group group) {
     long nowMillis = clock.millis();
     CompletableFuture<Due> oldest = CompletableFuture.completedFuture(new Due("", nowMillis));
-    long oldestMillis = nowMillis; // without the reads of the archive, which are still in flight
+    long oldestMillis = nowMillis; // excludes archive reads, which are still in flight
     for (int bucket = 0; bucket < group.buckets(); bucket++) {
       Pending from = Pending.start(group.epoch(), bucket);
       int reads = 0;
@@ -157,7 +160,8 @@ final class BacklogAges {
                     .build()));
   }
 
-  /** Since when a subject's first unsettled message has been due. */
+  /**  The time at which a subject's first unsettled message became due.
+ */
   private record Due(String subject, long millis) {}
 
   private CompletableFuture<Due> due(Group group, Pending pending) {

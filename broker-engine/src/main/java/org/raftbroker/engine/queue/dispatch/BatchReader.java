@@ -15,32 +15,35 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.MessageRange;
 
-/**
- * Reads the next messages of a group's subjects, and makes batches of them. If the next message
- * cannot be delivered, it skips or delays it instead. Only touched on the dispatcher's thread.
+/**  Reads the next messages of a group's subjects, and assembles them into batches. If the next message cannot be delivered, it is skipped or delayed instead. Confined to the dispatcher's thread.
  */
 final class BatchReader {
-  /**
-   * A batch ends before it exceeds this, so that a worker's memory follows from its concurrency.
-   */
+  /**  Maximum batch size, so that a worker's memory usage is bounded by its concurrency.
+ */
   private static final int MAX_BATCH_BYTES = 256 * 1024;
 
-  /** Most reads of the archive at a time; each may return a message of the largest size. */
+  /**  Maximum number of concurrent archive reads. Each read may return a message of the maximum size.
+ */
   private static final int MAX_READS = 8;
 
-  /** The guess at a message's size when a batch is read from the archive. */
+  /**  The assumed message size when a batch is read from the archive.
+ */
   private static final int USUAL_BYTES = 1024;
 
-  /** From so many messages on, one scan of the store is cheaper than a read for each. */
+  /**  The number of messages at which one scan becomes cheaper than individual reads.
+ */
   private static final int WORTH_A_SCAN = 8;
 
-  /** For how long a subject rests after its messages could not be read. */
+  /**  The backoff for a subject whose messages could not be read.
+ */
   private static final long PAUSE_MILLIS = 500;
 
-  /** After so many leases without a settlement, a message goes to a worker that holds no other. */
+  /**  After this many leases have ended without a settlement, a message goes to a worker that holds no other message.
+ */
   private static final int SUSPICIONS_TO_ISOLATE = 2;
 
-  /** The read-ahead of a group with many subjects: one small message that must wait for others. */
+  /**  The read-ahead size for a group with many subjects: enough for one small message that is waiting for its turn.
+ */
   private static final int MIN_AHEAD_BYTES = 512;
 
   private final LeaderTerm term;
@@ -68,7 +71,8 @@ final class BatchReader {
     return reads >= MAX_READS || waitsForMemory;
   }
 
-  /** Allows another attempt at a read for which there was no memory. */
+  /**  Allows retrying a read that was deferred for lack of memory.
+ */
   void retry() {
     waitsForMemory = false;
   }
@@ -79,7 +83,8 @@ final class BatchReader {
         && (!archiveReads.isFull() || term.shard.isStoredHere(queue.subject, id));
   }
 
-  /** Counts a read's memory until the dispatcher's thread takes its result. */
+  /**  Accounts for a read's memory until the dispatcher's thread takes its result.
+ */
   private CompletableFuture<MessageRange> counted(CompletableFuture<MessageRange> read) {
     boolean isLocal = read.isDone() && !read.isCompletedExceptionally();
     MemoryBudget.Account account = isLocal ? payloads : archiveReads;
@@ -92,9 +97,8 @@ final class BatchReader {
     return read;
   }
 
-  /**
-   * Returns a message's frame for the group: without a resend header that its publisher has set.
-   */
+  /**  Returns a message's frame for delivery to the group, stripping any resend header set by the publisher.
+ */
   byte[] frame(SubjectQueue queue, StoredMessage message) {
     byte[] frame = message.frame();
     return MessageFrame.headers(frame).containsKey(Group.RESENT_FROM)
@@ -110,9 +114,8 @@ final class BatchReader {
     return reads == 0;
   }
 
-  /**
-   * Returns the messages of the next batch, which have consecutive ids; empty if there is none now.
-   */
+  /**  Returns the messages of the next batch, which have consecutive IDs, or empty if there is none now.
+ */
   List<StoredMessage> read(SubjectQueue queue, int maxSize, long nowMillis) {
     List<StoredMessage> batch = nextBatch(queue, maxSize, nowMillis);
     StoredMessage following = queue.ahead.first();
@@ -125,7 +128,8 @@ final class BatchReader {
     return batch;
   }
 
-  /** Returns whether a message must go to a worker that holds no other. */
+  /**  Returns whether a message must go to a worker that holds no other message.
+ */
   static boolean needsIsolation(SubjectQueue queue, long id) {
     return queue.cursor.isSuspect(id)
         && requireNonNull(queue.cursor.unsettled(id)).suspicions() >= SUSPICIONS_TO_ISOLATE;
@@ -190,7 +194,8 @@ final class BatchReader {
         : null;
   }
 
-  /** Reads one message, also from the archive; empty if it has expired or was removed. */
+  /**  Reads one message from the store or the archive. Returns empty if it has expired or was removed.
+ */
   CompletableFuture<Optional<StoredMessage>> readOne(SubjectQueue queue, long id) {
     StoredMessage resent = resent(queue, id);
     return counted(
@@ -210,7 +215,7 @@ final class BatchReader {
     } else if (queue.learnSince(sinceMillis) && scheduler.hasOlderWork(queue, sinceMillis)) {
       queue.ahead.putBack(first);
     } else if (cursors.group().isOrdered() && queue.hasUncommittedSkip()) {
-      // The next leader would refuse a lease that follows a skip which it does not have.
+      // The next leader would reject a lease that depends on an uncommitted skip.
       queue.awaitCommit();
       queue.ahead.putBack(first);
     } else {
@@ -223,7 +228,8 @@ final class BatchReader {
     return Math.min(MessageFrame.publishedAtMillis(message.frame()), nowMillis);
   }
 
-  /** Returns when to look at a message again: an expiry frees its subject at once. */
+  /**  Returns when to recheck a message. Its expiry must unblock the subject immediately.
+ */
   static long beforeExpiry(long dueMillis, long expiresAtMillis) {
     return expiresAtMillis == 0 ? dueMillis : Math.min(dueMillis, expiresAtMillis);
   }
@@ -248,7 +254,8 @@ final class BatchReader {
     return batch;
   }
 
-  /** Finds out whether an id that the store lacks is in the archive, or begins a gap. */
+  /**  Determines whether an ID that is missing from the store is archived or starts a gap.
+ */
   private void load(SubjectQueue queue, long id) {
     if (!mayRead(queue, id)) {
       waitsForMemory = true;
@@ -269,12 +276,13 @@ final class BatchReader {
           if (!read.messages().isEmpty()) {
             queue.ahead.replace(read.messages());
           } else if (foundId <= id) {
-            queue.delay(id, term.millis() + PAUSE_MILLIS); // the store is just writing the entry
+            queue.delay(id, term.millis() + PAUSE_MILLIS); // the store is still writing the entry
           }
         });
   }
 
-  /** Blocks a subject until a read is complete, and then puts it in line again. */
+  /**  Blocks a subject until a read is complete, and then requeues it.
+ */
   private <T> void await(SubjectQueue queue, long id, CompletableFuture<T> read, Consumer<T> then) {
     queue.block();
     reads++;
@@ -284,10 +292,10 @@ final class BatchReader {
           reads--;
           queue.unblock();
           if (queue.isDropped()) {
-            return; // an administrator has moved the subject
+            return; // an administrator moved the subject's cursor
           }
           if (result == null) {
-            // Metrics and alerts report an archive that is down.
+            // An archive outage is reported by metrics and alerts.
             queue.delay(id, term.millis() + PAUSE_MILLIS);
           } else {
             then.accept(result);

@@ -9,10 +9,7 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.message.Subject;
 
-/**
- * Moves the cursors of one group: in memory at once, and in the log soon after. Each change of a
- * subject ends with its new place in the {@link SubjectScheduler}. Only touched on the dispatcher's
- * thread.
+/**  Advances one group's cursors, immediately in memory and shortly afterwards in the log. After each change, the subject is repositioned in the {@link SubjectScheduler}. Confined to the dispatcher's thread.
  */
 final class Cursors {
   private final LeaderTerm term;
@@ -37,7 +34,8 @@ final class Cursors {
             (queue, step) -> propose(queue, step, result -> {}));
   }
 
-  /** Sets what happens to the leases of a queue that is dropped while it has some. */
+  /**  Sets the callback for a queue that is dropped while it still has leases.
+ */
   void onDropped(Consumer<SubjectQueue> action) {
     revoke = action;
   }
@@ -50,7 +48,8 @@ final class Cursors {
     group = changed;
   }
 
-  /** Expects from now on that the log rejects steps, because the group has changed. */
+  /**  Marks the group as changed, so that step rejections from the log are expected from now on.
+ */
   void close() {
     closed = true;
     scheduler.close();
@@ -65,26 +64,30 @@ final class Cursors {
     return closed;
   }
 
-  /** Passes a subject that a worker claims to an action. */
+  /**  Runs an action on the queue of a subject that a worker claims.
+ */
   void claim(Subject name, Consumer<SubjectQueue> action) {
     SubjectQueue subject = scheduler.load(name, term.millis());
     action.accept(subject);
     changed(subject);
   }
 
-  /** Drops what memory has of a subject, because the store has moved its cursor. */
+  /**  Discards a subject's in-memory state, because its cursor has moved in the store.
+ */
   void discard(Subject name) {
     Optional.ofNullable(scheduler.discard(name)).ifPresent(revoke);
     wake.run();
   }
 
-  /** Records that a subject may have work again, or none. */
+  /**  Records that a subject's pending work may have changed.
+ */
   void changed(SubjectQueue subject) {
     scheduler.place(subject, term.millis());
     wake.run();
   }
 
-  /** Applies a step and proposes it. {@code then} learns whether it took effect. */
+  /**  Applies a step and proposes it. {@code then} receives whether it took effect.
+ */
   void advance(SubjectQueue subject, Step step, Consumer<Boolean> then) {
     if (subject.isDropped() || !subject.cursor.apply(group, step)) {
       then.accept(false); // a seek or a skip has passed the message
@@ -101,13 +104,14 @@ final class Cursors {
                   "the log rejected step %s of group %s in %s at id %s"
                       .formatted(step.kind(), group.name(), step.subject(), step.id()));
             }
-            discard(subject.subject); // the log has found the group's start by itself
+            discard(subject.subject); // the state machine has already resolved the group's start
           }
           then.accept(result.isApplied());
         });
   }
 
-  /** Proposes a step of an administrator. */
+  /**  Proposes an administrative step.
+ */
   CompletableFuture<StepResult> administer(Step step) {
     CompletableFuture<StepResult> committed = new CompletableFuture<>();
     SubjectQueue before = scheduler.load(step.subject(), term.millis());
@@ -133,7 +137,8 @@ final class Cursors {
     return committed;
   }
 
-  /** Repeats a {@code DROP} or a {@code RESEND} in memory, once the log has found its letter. */
+  /**  Mirrors a {@code DROP} or {@code RESEND} in memory, once the state machine has found the dead letter.
+ */
   private void catchUp(Step step, StepResult result) {
     SubjectQueue queue = scheduler.load(step.subject(), term.millis());
     if (queue.cursor.isEmpty() && !queue.hasTakenIds()) {

@@ -22,9 +22,7 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Serves the groups of one shard while this node leads it. One thread owns all its state, and reads
- * the store. Public methods are for any thread and never block.
+/**  Serves the groups of one shard while this node leads it. One thread owns all its state, and reads the store. Public methods are thread-safe and never block.
  */
 public final class Dispatcher {
   /** A term should begin soon after the election, because its wait for workers starts then. */
@@ -38,16 +36,14 @@ public final class Dispatcher {
   private final Scheduler reads;
   private final Scheduler thread;
 
-  // Those of the current or last term. Only written on the thread.
+  // The queues of the current or last term. Written only on the dispatcher's thread.
   private volatile @Nullable GroupQueues queues;
 
-  /**
-   * Starts nothing yet.
-   *
-   * @param clock the time of the cluster, for delays
-   * @param scheduler for long reads, and the parent of its own thread
-   * @param heapBytes about how much the subjects and leases of all groups take in all shards
-   */
+  /**  Creates the dispatcher without starting it.
+ * @param clock the cluster clock, used for delays
+ * @param scheduler runs long reads, and is forked for the dispatcher's thread
+ * @param heapBytes the approximate heap budget for the subjects and leases of all groups in all shards
+ */
   Dispatcher(
       ReplicatedShard shard,
       InstantSource clock,
@@ -69,7 +65,8 @@ public final class Dispatcher {
     ages.start();
   }
 
-  /** Ends all links, and then the thread. */
+  /**  Closes all links, and then stops the thread.
+ */
   void close() {
     thread.execute(
         () -> {
@@ -80,12 +77,14 @@ public final class Dispatcher {
         });
   }
 
-  /** Ends the term now if the shard was split, so that its workers find the new one. */
+  /**  Ends the term now if the shard was split, so that its workers find the new shard.
+ */
   void checkTerm() {
     thread.execute(this::current);
   }
 
-  /** Reports what a log entry has published or removed. */
+  /**  Reports the messages that a log entry has published or removed.
+ */
   void onApplied(List<Wakeup> wakeups) {
     GroupQueues served = queues;
     if (served != null) {
@@ -93,18 +92,16 @@ public final class Dispatcher {
     }
   }
 
-  /**
-   * Connects a worker. Its link ends with a refusal if this node does not lead, or stops leading.
-   */
+  /**  Connects a worker. Its link ends with an error if this node is not the leader, or loses leadership.
+ */
   public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
     WorkerLink link = new WorkerLink(new AttachedWorker(attach, frames, thread.nanoTime()));
     whileLeading(attach.getModulus(), served -> link.attach(served, attach), link.worker::close);
     return link;
   }
 
-  /**
-   * Responds with everything that was acknowledged before the call; a refusal is a normal response.
-   */
+  /**  Handles a request. The response reflects everything acknowledged before the call. Errors are returned in the response.
+ */
   public CompletableFuture<GroupResponse> ask(GroupRequest request) {
     CompletableFuture<GroupResponse> response = new CompletableFuture<>();
     whileLeading(
@@ -118,7 +115,8 @@ public final class Dispatcher {
                 .build());
   }
 
-  /** Returns the groups as of the last tick; none unless this node leads. */
+  /**  Returns the group states as of the last tick, or an empty list if this node is not the leader.
+ */
   public List<GroupState> states() {
     GroupQueues served = queues;
     Map<String, GroupState> inMemory = served == null ? Map.of() : served.states();
@@ -135,13 +133,13 @@ public final class Dispatcher {
                           .build())
               .toList();
     } catch (StoreException e) {
-      return List.of(); // the replica has just stopped, and has reported why
+      return List.of(); // the replica just stopped, and has reported the reason
     }
   }
 
-  /**
-   * @param modulus of the subjects that the caller expects here; 0 if any will do
-   */
+  /** 
+ * @param modulus the hash range modulus that the caller expects, or 0 to accept any
+ */
   private void whileLeading(
       int modulus, Consumer<GroupQueues> task, Consumer<BrokerException> refuse) {
     thread.execute(
@@ -158,10 +156,8 @@ public final class Dispatcher {
         });
   }
 
-  /**
-   * Returns the queues of the current term, and begins it if necessary; null unless this node
-   * leads.
-   */
+  /**  Returns the queues of the current term, starting the term if necessary, or null if this node is not the leader.
+ */
   private @Nullable GroupQueues current() {
     GroupQueues last = queues;
     if (last != null && last.term.continues()) {
@@ -183,7 +179,7 @@ public final class Dispatcher {
   private final class WorkerLink implements Link {
     final AttachedWorker worker;
 
-    // Only touched on the thread. Drops the requests of a worker that was refused.
+    // Confined to the dispatcher's thread. Drops the requests of a worker that was rejected.
     private Consumer<DispatchRequest> receiver = request -> {};
 
     WorkerLink(AttachedWorker worker) {

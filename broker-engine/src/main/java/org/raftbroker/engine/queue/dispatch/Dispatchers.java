@@ -15,21 +15,21 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.time.Scheduler;
 
-/** This node's dispatchers, one for each shard. Any thread; nothing blocks. */
+/**  This node's dispatchers, one per shard. Thread-safe and non-blocking.
+ */
 public final class Dispatchers implements ApplyListener, AutoCloseable {
-  /** Two, so that a long read does not delay all others. */
+  /**  Two threads, so that a long read does not delay all others.
+ */
   private final Scheduler reads;
 
   private final ReplicatedShards shards;
   private final List<Dispatcher> byShard;
   private final NodeResources resources = new NodeResources();
 
-  /**
-   * Starts nothing yet.
-   *
-   * @param clock the time of the cluster
-   * @param heapBytes about how much the subjects and leases of all groups take together
-   */
+  /**  Creates the dispatchers without starting them.
+ * @param clock the cluster clock
+ * @param heapBytes the approximate heap budget for the subjects and leases of all groups
+ */
   public Dispatchers(
       ReplicatedShards shards, InstantSource clock, Scheduler scheduler, long heapBytes) {
     reads = scheduler.fork("group-reads", 2);
@@ -37,7 +37,8 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
     byShard = shards.map(shard -> new Dispatcher(shard, clock, reads, heapBytes, resources));
   }
 
-  /** Sets the quota, which counts the bytes of a new dead letter or rejects it with false. */
+  /**  Sets the quota check, which charges the size of a new dead letter or returns false to reject it.
+ */
   public void useDeadLetterQuota(BiPredicate<Subject, Integer> quota) {
     resources.deadLetterQuota = quota;
   }
@@ -51,7 +52,8 @@ public final class Dispatchers implements ApplyListener, AutoCloseable {
     return Shards.get(byShard, shard);
   }
 
-  /** Does what {@link Dispatcher#attach} does; refuses a shard that this node does not know yet. */
+  /**  Delegates to {@link Dispatcher#attach}. Rejects a shard that this node does not know yet.
+ */
   public Link attach(Attach attach, Consumer<DispatchResponse> frames) {
     try {
       return get(attach.getShard()).attach(attach, frames);

@@ -27,23 +27,25 @@ import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.storage.GroupChanges.Wakeup;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * One group at the leader of one shard, while it has workers or leases. It brings subjects with
- * work and workers with room together. Only touched on the dispatcher's thread.
+/**  A shard leader's state for one group, which exists while the group has workers or leases. It matches subjects that have work with workers that have free capacity. Confined to the dispatcher's thread.
  */
 final class GroupQueue {
-  /** After so many turns or bytes, frames are sent and other groups are served. */
+  /**  After this many turns or bytes, frames are sent and other groups are served.
+ */
   private static final int MAX_TURNS = 512;
 
   private static final int MAX_TURN_BYTES = 4 << 20;
 
-  /** It outlives its last worker by this time, for programs that poll. */
+  /**  How long the queue is kept after its last worker leaves, for the benefit of polling clients.
+ */
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(60);
 
-  /** A leader has had time to ask a majority after this. */
+  /**  The time allowed for a leader to be confirmed by a majority.
+ */
   private static final long CONFIRMATION_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** Most workers, and most of their messages, in a description. */
+  /**  Maximum number of workers, and of their messages, in a description.
+ */
   private static final int MAX_DESCRIBED = 1_000;
 
   final String tenant;
@@ -63,11 +65,11 @@ final class GroupQueue {
   private long usedNanos;
   private final MemoryBudget.Account payloads;
   private final MemoryBudget.Account archiveReads;
-  private long transitBytes; // as counted in payloads
+  private long transitBytes; // as charged to the payload budget
 
-  /**
-   * @param serveSoon makes sure that {@link #serve} and {@link #sendFrames} follow
-   */
+  /** 
+ * @param serveSoon schedules calls to {@link #serve} and {@link #sendFrames}
+ */
   GroupQueue(
       LeaderTerm term,
       Group group,
@@ -98,7 +100,8 @@ final class GroupQueue {
     return cursors.group();
   }
 
-  /** Uses new settings of the same epoch. */
+  /**  Applies new settings within the same epoch.
+ */
   void update(Group changed) {
     cursors.update(changed);
     wake.run();
@@ -115,13 +118,15 @@ final class GroupQueue {
     }
   }
 
-  /** Reads its subjects from the store again, because some changes were not reported. */
+  /**  Reloads the group's subjects from the store, because some changes were not reported.
+ */
   void refresh() {
     scheduler.refresh(term.millis());
     wake.run();
   }
 
-  /** Adds a worker, with the leases that it says it holds. */
+  /**  Adds a worker, with the leases that it claims to hold.
+ */
   void attach(AttachedWorker worker, List<Lease> held) {
     AttachedWorker previous = workers.add(worker);
     if (!worker.isClosed()) {
@@ -156,7 +161,8 @@ final class GroupQueue {
     return leases.settle(settlements, true).all;
   }
 
-  /** Proposes a step of an administrator. */
+  /**  Proposes an administrative step.
+ */
   CompletableFuture<StepResult> administer(Step step) {
     requireRoom();
     return cursors.administer(step);
@@ -177,10 +183,11 @@ final class GroupQueue {
     transitBytes = bytes;
   }
 
-  /** Leases what it can, and proposes the steps that are due. */
+  /**  Leases as many messages as possible, and proposes the steps that are due.
+ */
   void serve() {
     if (cursors.isClosed()) {
-      proposer.flush(); // its callers wait for their refusals
+      proposer.flush(); // callers are waiting for their rejections
       return;
     }
     long nowMillis = term.millis();
@@ -200,7 +207,7 @@ final class GroupQueue {
 
     int ready = mayLease ? scheduler.ready() : 0;
     workers.offerWork(ready);
-    // A share with one subject has no other to use its turns.
+    // A share with a single subject cannot use its turns until the steps are committed.
     proposer.flushIfDue(group().settings().getFairnessDepth() == 0 ? ready : 0, leases.inFlight());
   }
 
@@ -212,7 +219,8 @@ final class GroupQueue {
     workers.flush();
   }
 
-  /** Returns whether more may be possible at once, after other groups have had their turn. */
+  /**  Dispatches batches. Returns whether more work may be available as soon as other groups have had their turn.
+ */
   private boolean takeTurns(long nowMillis) {
     reader.retry();
 
@@ -248,11 +256,9 @@ final class GroupQueue {
     return true;
   }
 
-  /**
-   * Does what depends on time. Returns false if the queue is no longer needed.
-   *
-   * @param pausedNanos for how long this node has just stood still
-   */
+  /**  Performs periodic work. Returns false if the queue is no longer needed.
+ * @param pausedNanos how long this node was just paused
+ */
   boolean tick(long pausedNanos) {
     long nowNanos = term.nanos();
     workers.tick(pausedNanos);
@@ -298,7 +304,8 @@ final class GroupQueue {
         : idle;
   }
 
-  /** Returns what only memory knows of the group. */
+  /**  Returns the group's in-memory state.
+ */
   GroupState state() {
     return GroupState.newBuilder()
         .setInFlight(leases.inFlight())
@@ -306,7 +313,8 @@ final class GroupQueue {
         .build();
   }
 
-  /** Describes its workers by session, with the messages that they have held longest. */
+  /**  Describes the group's workers by session, with the messages that they have held longest.
+ */
   Map<Long, WorkerDescription> describeWorkers() {
     Map<AttachedWorker, List<HeldMessage>> held =
         leases
@@ -343,12 +351,14 @@ final class GroupQueue {
         .build();
   }
 
-  /** Proposes the steps so far, because a change of the group follows. */
+  /**  Proposes the pending steps ahead of a group change.
+ */
   void flush() {
     proposer.flush();
   }
 
-  /** Ends the links. Their nodes attach again, and state what the workers hold. */
+  /**  Closes the links. The relays then reattach and report their workers' leases.
+ */
   void close(BrokerException reason) {
     cursors.close();
     workers.close(reason);

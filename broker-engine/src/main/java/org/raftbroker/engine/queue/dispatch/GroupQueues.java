@@ -24,21 +24,22 @@ import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.FairQueue;
 import org.raftbroker.time.Scheduler;
 
-/**
- * The groups that a leader serves in one term. It passes new messages, time and changes of the
- * groups on to their queues. Only touched on the dispatcher's thread, unless stated otherwise.
+/**  The groups that a leader serves in one term. It forwards new messages, ticks and group changes to their queues. Confined to the dispatcher's thread, unless stated otherwise.
  */
 final class GroupQueues {
-  /** A tick that is later than this shows that the process or this thread stood still. */
+  /**  A tick that is delayed by more than this indicates that the process or this thread was paused.
+ */
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** After serving groups for this long, the thread sends their frames and runs other tasks. */
   private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /** Most wakeups that wait for the thread: some megabytes. Beyond them, it reads the store. */
+  /**  Maximum number of queued wakeups, which take a few megabytes. On overflow, the dispatcher rereads the store.
+ */
   private static final int MAX_WAKEUPS = 16_384;
 
-  /** The heap that a group's subjects may take in any case: about a hundred subjects. */
+  /**  The guaranteed heap for a group's subjects, enough for about a hundred subjects.
+ */
   private static final long MIN_ACCOUNT_BYTES = 64 * 1024;
 
   /** Per tenant and kind of request. */
@@ -47,7 +48,8 @@ final class GroupQueues {
   private static final int MAX_WAITING_CHANGES = 1_024;
   private static final int MAX_WAITING_SCANS = 16;
 
-  /** Interleaves requests with dispatching, which has the same thread. */
+  /**  Interleaves requests with dispatching, which runs on the same thread.
+ */
   final FairLimiter queries;
 
   /** One group change at a time, so that limits are exact and the log stays free for publishes. */
@@ -65,7 +67,7 @@ final class GroupQueues {
   private final Set<GroupQueue> awake = new HashSet<>();
   private final FairQueue<GroupQueue> awakeByTenant = new FairQueue<>();
   private boolean isServing;
-  // Any thread may read it.
+  // Readable from any thread.
   private final Map<Long, GroupQueue> queuesByEpoch = new ConcurrentHashMap<>();
   private final AtomicInteger wakeups = new AtomicInteger();
   private final AtomicBoolean hasMissedWakeups = new AtomicBoolean();
@@ -83,7 +85,8 @@ final class GroupQueues {
     this.memory = new MemoryBudget(heapBytes, MIN_ACCOUNT_BYTES);
   }
 
-  /** Returns a group with this id, or throws {@link Reason#GROUP_NOT_FOUND}. */
+  /**  Returns a group with this ID, or throws {@link Reason#GROUP_NOT_FOUND}.
+ */
   Group group(String name, long id) {
     Group group = term.reader.group(name);
     if (group == null || group.id() != id) {
@@ -92,7 +95,8 @@ final class GroupQueues {
     return group;
   }
 
-  /** Returns a group's queue, which it creates if necessary. */
+  /**  Returns a group's queue, creating it if necessary.
+ */
   GroupQueue queue(Group group) {
     refresh(group.name(), group);
     GroupQueue queue = queues.get(group.name());
@@ -105,7 +109,8 @@ final class GroupQueues {
     return queue;
   }
 
-  /** Lets a group's queue follow what the store has now. A seek or a deletion ends it. */
+  /**  Updates a group's queue from the stored definition. A seek or deletion closes the queue.
+ */
   private void refresh(String name, @Nullable Group stored) {
     GroupQueue queue = queues.get(name);
     if (queue != null && stored != null && stored.epoch() == queue.group().epoch()) {
@@ -121,10 +126,8 @@ final class GroupQueues {
     queuesByEpoch.remove(queue.group().epoch());
   }
 
-  /**
-   * Returns what only memory knows of the groups that have a queue, as of the last tick. Any
-   * thread.
-   */
+  /**  Returns the in-memory state of the groups that have a queue, as of the last tick. Thread-safe.
+ */
   Map<String, GroupState> states() {
     return states;
   }
@@ -139,7 +142,8 @@ final class GroupQueues {
     return queue == null ? Map.of() : queue.describeWorkers();
   }
 
-  /** Proposes a change of a group, and returns whether the log has applied it. */
+  /**  Proposes a group change, and returns whether it was applied.
+ */
   CompletableFuture<Boolean> replace(ReplaceGroup replace) {
     GroupQueue before = queues.get(replace.name());
     if (before != null) {
@@ -185,20 +189,23 @@ final class GroupQueues {
     } while (due.size() < count && term.nanos() - beginNanos < SLICE_NANOS);
     isServing = false;
     serveSoon();
-    // After all reads: as a follower, this node applies what the next leader does.
+    // Check after all reads, because as a follower this node would have applied the next leader's
+    // changes.
     if (term.continues()) {
       due.forEach(GroupQueue::sendFrames);
     }
   }
 
-  /** Reports what a log entry has published or removed. Any thread. */
+  /**  Reports the messages that a log entry has published or removed. Thread-safe.
+ */
   void onApplied(List<Wakeup> all) {
     List<Wakeup> wanted =
         all.stream().filter(wakeup -> queuesByEpoch.containsKey(wakeup.key().epoch())).toList();
     if (wanted.isEmpty()) {
       return;
     }
-    // Only a wakeup tells that a subject is forgotten, and those come no faster than the log.
+    // Never drop the wakeup for a forgotten subject, which is reported in no other way. The log
+    // limits the rate of such wakeups.
     if (wakeups.get() < MAX_WAKEUPS || wanted.stream().anyMatch(wakeup -> wakeup.state() == null)) {
       wakeups.addAndGet(wanted.size());
       term.execute(() -> wake(wanted));
@@ -249,7 +256,8 @@ final class GroupQueues {
     }
   }
 
-  /** Ends all links, and frees the queues. */
+  /**  Closes all links, and frees the queues.
+ */
   void close(BrokerException reason) {
     ticking = false;
     states = Map.of();

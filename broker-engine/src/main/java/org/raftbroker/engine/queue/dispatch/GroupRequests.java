@@ -36,11 +36,13 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Responds to the requests for a shard's leader. Runs on the dispatcher's thread. */
+/**  Handles group requests on a shard leader. Runs on the dispatcher's thread.
+ */
 record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
   private static final Logger log = LoggerFactory.getLogger(GroupRequests.class);
 
-  /** After this time, a description has the previous oldest message. */
+  /**  After this timeout, a description falls back to the previously measured oldest message.
+ */
   private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(2);
 
   void handle(GroupRequest request, CompletableFuture<GroupResponse> response) {
@@ -60,10 +62,10 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
             response.completeExceptionally(refusal);
           }
         };
-    // The log confirms the leader for a settlement, which must be fast.
+    // Settlements must be fast, and committing them already confirms the leadership.
     if (request.hasSettle()) {
       respond.run();
-    } else if (request.hasGet()) { // cheap, and part of each call of a worker
+    } else if (request.hasGet()) { // cheap, and part of every worker call
       queues.term.confirm(respond, response::completeExceptionally);
     } else {
       queues.term.confirm(
@@ -220,7 +222,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
         subject = failure.subject();
         cursor = reader().cursor(group, failure.subject());
       }
-      // It may just have been settled. It is still listed, so that only the last page is short.
+      // The message may just have been settled. It is still listed, so that only the last page is
+      // short.
       Cursor.Open open =
           Objects.requireNonNullElse(
               cursor.unsettled(failure.id()), Cursor.Open.untried(failure.id()));
@@ -275,7 +278,8 @@ record GroupRequests(GroupQueues queues, BacklogAges ages, Scheduler reads) {
           "id is %s, but the highest id of \"%s\" is %s; seek to %s at most"
               .formatted(step.id(), subject, head, head + 1));
     }
-    // Every replica holds all that an entry resends in memory, so the entry must not resend much.
+    // Every replica holds an entry's resent dead letters in memory, so their total size must be
+    // bounded.
     LogDeadLetter letter =
         step.kind() == Step.Kind.RESEND
             ? reader().deadLetter(group(request), subject, step.id())

@@ -8,11 +8,13 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.Lease;
 
-/** The leases of one batch that are not settled yet. Belongs to {@link Leases}. */
+/**  The leases of one batch that are not settled yet. Owned by {@link Leases}.
+ */
 final class HeldBatch {
   final long token;
 
-  /** In the order in which they must be settled. Only the first one's time runs. */
+  /**  In settlement order. Only the first lease's timeout is running.
+ */
   final Deque<Lease> leases;
 
   // A lost batch keeps its worker's slot without a time limit, but must not keep the queue in
@@ -22,19 +24,24 @@ final class HeldBatch {
   /** Null if a {@code Settle} call has claimed the batch. */
   @Nullable AttachedWorker worker;
 
-  /** In elapsed time, so that no change of a clock ends a lease. */
+  /**  Uses the monotonic clock, so that a wall-clock change cannot expire a lease.
+ */
   long deadlineNanos;
 
-  /** When it was granted or claimed, or its previous message was settled. */
+  /**  When the batch was granted or claimed, or its previous message was settled.
+ */
   long sinceNanos;
 
-  /** Whether its worker holds nothing else. */
+  /**  Whether this is the worker's only batch.
+ */
   boolean isAlone;
 
-  /** Whether its worker has reported that a handler begins. */
+  /**  Whether the worker has reported that a handler has started.
+ */
   boolean hasStarted;
 
-  /** The expiry of each message that has one, by id. */
+  /**  The expiration times of the messages that expire, by ID.
+ */
   Map<Long, Long> expiries = Map.of();
 
   HeldBatch(long token, SubjectQueue queue, List<Lease> leases) {
@@ -43,12 +50,14 @@ final class HeldBatch {
     this.leases = new ArrayDeque<>(leases);
   }
 
-  /** Returns whether the log has its lease, so that it outlives its worker and this leader. */
+  /**  Returns whether the lease is recorded in the log, so that it outlives its worker and this leader.
+ */
   boolean isDurable() {
     return LeaderTerm.isDurable(token);
   }
 
-  /** Returns its queue; only for a batch that has leases. */
+  /**  Returns the subject queue. Valid only while the batch has leases.
+ */
   SubjectQueue queue() {
     return Objects.requireNonNull(queue);
   }
@@ -59,7 +68,8 @@ final class HeldBatch {
     return leases.remove();
   }
 
-  /** Returns whether the end of its lease is evidence against its message. */
+  /**  Returns whether an unsettled end of the lease can be blamed on its message.
+ */
   boolean isToBlame() {
     return isAlone && worker != null && (hasStarted || !worker.worker().getReportsStart());
   }

@@ -24,16 +24,9 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * One leadership of a shard: when it may lease, and its way to the log. After any failure, and
- * after a split, it ends as a whole, as after an election: one way to recover, and one that every
- * election tests. Its tasks do not run after its end.
- *
- * <p>Ordered timeouts keep two workers from holding the same subject (Gray and Cheriton, Leases,
- * 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has confirmed
- * its leader. The next leader waits for it for {@link #SESSION_NANOS}, which is longer.
- *
- * <p>Only touched on the dispatcher's thread, except for {@link #execute}.
+/**  One leadership term of a shard, which controls when leases may be granted and provides access to the log. Any failure or split ends the whole term, just like an election, so there is a single recovery path that every election exercises. A term's tasks do not run after it has ended. 
+ * <p>Staggered timeouts prevent two workers from holding the same subject (Gray and Cheriton, Leases, 1989). A worker relies on its leases for {@link Link#HELD_NANOS} after a majority has confirmed its leader. The next leader waits for the worker for {@link #SESSION_NANOS}, which is longer. 
+ * <p>Confined to the dispatcher's thread, except for {@link #execute}.
  */
 final class LeaderTerm {
   private static final Logger log = LoggerFactory.getLogger(LeaderTerm.class);
@@ -44,7 +37,8 @@ final class LeaderTerm {
   private static final long CONFIRMED_NANOS = TimeUnit.SECONDS.toNanos(4);
   private static final long CONFIRM_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** A token is a random number of the term, and then the number of the batch. */
+  /**  A token consists of a random per-term prefix followed by the batch number.
+ */
   private static final int BATCH_BITS = 38;
 
   final ReplicatedShard shard;
@@ -77,17 +71,19 @@ final class LeaderTerm {
     this.confirmedNanos = beganNanos - Link.HELD_NANOS;
   }
 
-  /** Returns a new term; null unless this node leads. */
+  /**  Returns a new term, or null if this node is not the leader.
+ */
   static @Nullable LeaderTerm begin(ReplicatedShard shard, InstantSource clock, Scheduler thread) {
     OptionalLong raftTerm = shard.leadingTerm();
     try {
       return raftTerm.isEmpty() ? null : new LeaderTerm(shard, raftTerm.getAsLong(), clock, thread);
     } catch (StoreException e) {
-      return null; // the replica has just stopped, and has reported why
+      return null; // the replica just stopped, and has reported the reason
     }
   }
 
-  /** Ends the term if this node no longer leads in it, and returns whether it continues. */
+  /**  Ends the term if this node has lost leadership, and returns whether the term is still active.
+ */
   boolean continues() {
     if (!over && !shard.leadingTerm().equals(OptionalLong.of(raftTerm))) {
       end("its leader has changed");
@@ -107,7 +103,8 @@ final class LeaderTerm {
     return !over;
   }
 
-  /** Returns whether its last steps may still change cursors that a new term would have read. */
+  /**  Returns whether this term's in-flight steps may still change cursors that a new term would have read.
+ */
   boolean isProposing() {
     return !lastProposal.isDone();
   }
@@ -116,19 +113,22 @@ final class LeaderTerm {
     return thread.nanoTime();
   }
 
-  /** Returns the time of the cluster. */
+  /**  Returns the cluster time.
+ */
   long millis() {
     return clock.millis();
   }
 
   // -- leases
 
-  /** Returns whether workers of an earlier leader may still state what they hold. */
+  /**  Returns whether workers may still reclaim leases granted by a previous leader.
+ */
   boolean isNew() {
     return nanos() - beganNanos < SESSION_NANOS;
   }
 
-  /** Returns until when workers may rely on the leases of this leader. */
+  /**  Returns the time until which workers may rely on this leader's leases.
+ */
   long heldUntilNanos() {
     return confirmedNanos + Link.HELD_NANOS;
   }
@@ -138,7 +138,8 @@ final class LeaderTerm {
     return nanos() - confirmedNanos < CONFIRMED_NANOS;
   }
 
-  /** Keeps {@link #isConfirmed} true while a majority follows. Call it regularly. */
+  /**  Keeps {@link #isConfirmed} true while a majority follows this leader. Must be called periodically.
+ */
   void confirmIfDue() {
     if (!confirming && nanos() - confirmedNanos > CONFIRM_EVERY_NANOS) {
       confirming = true;
@@ -164,7 +165,8 @@ final class LeaderTerm {
         });
   }
 
-  /** Returns a new token, whose lowest bit says whether the log has its lease. */
+  /**  Returns a new token, whose lowest bit indicates whether the lease is durable.
+ */
   long nextToken(boolean isDurable) {
     return tokenPrefix << BATCH_BITS
         | ((++batches << 1) & ((1L << BATCH_BITS) - 1))
@@ -181,10 +183,8 @@ final class LeaderTerm {
 
   // -- the log, and other threads
 
-  /**
-   * Proposes a command. If its outcome stays unknown, the term ends, because memory may then differ
-   * from the log.
-   */
+  /**  Proposes a command. If its outcome stays unknown, the term ends, because the in-memory state may then diverge from the log.
+ */
   void propose(Command command, Consumer<Outcome> committed) {
     CompletableFuture<Outcome> proposal = shard.propose(command);
     lastProposal = proposal;
@@ -199,10 +199,8 @@ final class LeaderTerm {
         });
   }
 
-  /**
-   * Runs a callback when a future is complete, but never at once: earlier results may still wait
-   * for the thread.
-   */
+  /**  Runs a callback when a future completes, but never inline, because earlier results may still be queued for the thread.
+ */
   <T extends @Nullable Object> void when(
       CompletableFuture<T> future, BiConsumer<@Nullable T, @Nullable Throwable> then) {
     var unused =
@@ -235,9 +233,10 @@ final class LeaderTerm {
     }
   }
 
-  // -- the end
+  // -- ending the term
 
-  /** Passes the reason for the end to a listener. Later listeners come first. */
+  /**  Registers a listener for the reason why the term ends. Listeners run in reverse registration order.
+ */
   void onEnd(Consumer<BrokerException> listener) {
     endListeners.add(listener);
   }
@@ -252,7 +251,7 @@ final class LeaderTerm {
   void end(String why) {
     over = true;
     BrokerException reason = Refusals.noLeader(shard.number(), why);
-    // Requests fail before the queues refuse their settlements, so that callers ask the next
+    // Requests fail before the queues reject their settlements, so that callers retry at the next
     // leader.
     new ArrayDeque<>(endListeners)
         .descendingIterator()

@@ -32,21 +32,19 @@ import org.raftbroker.proto.peer.DispatchedBatch;
 import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**
- * The batches that workers hold in one group, from their grant or claim until they are settled or
- * expire. It turns what happens to them into steps. Only touched on the dispatcher's thread.
+/**  The batches that workers hold in one group, from their grant or claim until they are settled or expire. It translates lease events into steps. Confined to the dispatcher's thread.
  */
 final class Leases {
   private static final Duration DEAD_LETTER_RETRY = Duration.ofSeconds(1);
 
-  /** Heap of a lease, with a name of usual length, and of a batch without its leases. */
+  /**  Heap usage of a lease with a typical subject name, and of a batch excluding its leases.
+ */
   private static final int LEASE_BYTES = 200;
 
   private static final int BATCH_BYTES = 250;
 
-  /**
-   * A suspect returns within this time, so that the messages of a dead worker do not meet again.
-   */
+  /**  Suspects are redelivered at different times within this window, so that a dead worker's messages do not end up together again.
+ */
   private static final long MAX_SUSPECT_DELAY_MILLIS = 1_000;
 
   /** The minimum delay of a message whose dead letter exceeds its tenant's quota. */
@@ -62,8 +60,8 @@ final class Leases {
   private final Workers workers;
   private final Map<Long, HeldBatch> batches = new HashMap<>();
 
-  // Dead letters without their content. It is read for one at a time, because each may have
-  // megabytes.
+  // Dead letters whose content has not been read yet. They are read one at a time, because each may
+  // be several megabytes.
   private final Queue<PendingLetter> pendingLetters = new ArrayDeque<>();
   private boolean readsContent;
 
@@ -101,7 +99,8 @@ final class Leases {
         .sorted(Comparator.comparingLong(batch -> batch.sinceNanos - term.beganNanos));
   }
 
-  /** Sends messages with consecutive ids to a worker, as one batch. Returns its bytes. */
+  /**  Sends messages with consecutive IDs to a worker, as one batch. Returns its size in bytes.
+ */
   int grant(SubjectQueue queue, List<StoredMessage> messages, AttachedWorker worker) {
     Group group = cursors.group();
     long token = term.nextToken(worker.isDurable());
@@ -139,7 +138,7 @@ final class Leases {
     assign(batch, worker);
     worker.expect(built, term.nanos());
     if (worker.isDurable()) {
-      // If the log is slow, the worker gets the rest of its lease, or nothing.
+      // If the commit is slow, the worker gets only the remaining lease time, or no batch at all.
       log(batch, applied -> sendLogged(batch, built, worker));
     } else {
       send(batch, built, worker);
@@ -148,7 +147,7 @@ final class Leases {
   }
 
   private static void send(HeldBatch batch, DispatchedBatch content, AttachedWorker worker) {
-    // A worker that reports no start is trusted to have started its only message.
+    // A worker that does not report handler starts is assumed to have started its only message.
     batch.isAlone =
         content.getAlone()
             || (worker.worker().getConcurrency() == 1
@@ -168,7 +167,8 @@ final class Leases {
     }
   }
 
-  /** Delays the message of a durable batch until the end of its lease, as far as the log knows. */
+  /**  Records a durable lease in the log, by delaying its message until the lease expires.
+ */
   private void log(HeldBatch batch, Consumer<Boolean> then) {
     Lease lease = batch.leases.element();
     long untilMillis =
@@ -204,12 +204,9 @@ final class Leases {
                 millis == 0 ? cursors.group().settings().getLeaseMillis() : millis);
   }
 
-  /**
-   * Gives a worker the batches that it says it holds, and releases the others of its previous link:
-   * they never arrived.
-   *
-   * @param mayClaim whether it may have leases of an earlier leader that the log does not know
-   */
+  /**  Assigns a worker the batches that it claims to hold, and releases its previous link's other batches, which never arrived.
+ * @param mayClaim whether the worker may hold leases from a previous leader that are not recorded in the log
+ */
   void adopt(
       AttachedWorker worker,
       List<Lease> stated,
@@ -236,10 +233,8 @@ final class Leases {
     }
   }
 
-  /**
-   * Accepts leases that an earlier leader granted, if they are what this one would grant next.
-   * Those that are settled by now are left out.
-   */
+  /**  Accepts leases granted by a previous leader, if they match the leases that this leader would grant next. Already settled leases are omitted.
+ */
   private @Nullable HeldBatch claim(List<Lease> claimed, boolean mayClaim) {
     Lease any = claimed.get(0);
     Subject subject = Subject.accepted(any.getSubject());
@@ -261,7 +256,7 @@ final class Leases {
   }
 
   private List<Lease> acceptable(SubjectQueue queue, List<Lease> claimed) {
-    // Settled ids may be taken, too, but they only wait for their commit.
+    // Settled IDs may also be marked as taken, but they are only awaiting their commit.
     boolean isHeld = cursors.group().isOrdered() && queue.isTaken(queue.cursor.firstId());
     // The cursor would begin at the lease, although a seek has moved the group's start past it.
     boolean isBeforeStart = !queue.cursor.isStarted() && cursors.group().startMillis() > 0;
@@ -291,18 +286,17 @@ final class Leases {
     return leases;
   }
 
-  /** Returns whether the log knows of no later lease than this one. */
+  /**  Returns whether this is the latest lease recorded in the log.
+ */
   private boolean isLast(Lease lease, Cursor.Open open) {
     return LeaderTerm.isDurable(lease.getToken())
         ? open.token() == lease.getToken()
         : open.token() == 0 || open.dueMillis() <= term.millis();
   }
 
-  /**
-   * Applies settlements in their order. The results wait for the log.
-   *
-   * @param mayClaim as in {@link #adopt}
-   */
+  /**  Applies settlements in order. The results complete once they are committed.
+ * @param mayClaim as in {@link #adopt}
+ */
   SettleResults settle(List<Settlement> settlements, boolean mayClaim) {
     SettleResults results = new SettleResults(settlements.size());
     for (int i = 0; i < settlements.size(); i++) {
@@ -318,7 +312,7 @@ final class Leases {
     HeldBatch batch = known == null ? claim(List.of(lease), mayClaim) : known;
     boolean isRenewal = settlement.getAction() == Settlement.Action.EXTEND;
     if (batch != null && batch.leases.isEmpty() && !isRenewal) {
-      end(batch); // it has expired, and its handler has just shown that it is free
+      end(batch); // the batch expired, and its handler is now known to be free
     }
     if (batch == null || !batch.leases.contains(lease)) {
       answer.accept(SettleStatus.LEASE_LOST);
@@ -345,7 +339,8 @@ final class Leases {
     }
   }
 
-  /** Ends the first lease of a batch; unless it is an ACK, also the others. */
+  /**  Ends the first lease of a batch. Any settlement other than an ACK also ends the remaining leases.
+ */
   private void conclude(HeldBatch batch, Settlement settlement, Consumer<SettleStatus> answer) {
     SubjectQueue queue = batch.queue();
     Subject subject = queue.subject;
@@ -403,7 +398,8 @@ final class Leases {
     return lease.getAttempt() >= cursors.group().settings().getMaxAttempts();
   }
 
-  /** With jitter, so that messages that have failed together do not return together. */
+  /**  Returns the backoff with jitter, so that messages that failed together are not retried together.
+ */
   private long backoffMillis(int attempt) {
     long millis = cursors.group().backoffMillis(attempt);
     return millis + term.thread.random().nextLong(millis / 4 + 1);
@@ -437,17 +433,15 @@ final class Leases {
     return LEASE_BYTES + Character.BYTES * letter.getReason().length();
   }
 
-  /**
-   * Reads the message of the next dead letter again, because batches keep none, and proposes to
-   * store it.
-   */
+  /**  Rereads the message for the next dead letter, because batches do not retain content, and proposes storing it.
+ */
   void storeNextDeadLetter() {
     PendingLetter next = readsContent ? null : pendingLetters.peek();
     if (next == null || !reader.mayRead(next.queue, next.letter.getId())) {
       return;
     }
     readsContent = true;
-    if (term.shard.isNearlyFull()) { // a dead letter is a copy
+    if (term.shard.isNearlyFull()) { // a dead letter is a copy and needs space
       term.later(DEAD_LETTER_RETRY, () -> readsContent = false);
       return;
     }
@@ -483,7 +477,8 @@ final class Leases {
         status -> pending.answer.accept(SettleStatus.LEASE_LOST));
   }
 
-  /** Refuses the settlements that still wait for their dead letters, because the queue ends. */
+  /**  Rejects the settlements that are still waiting for their dead letters, because the queue is closing.
+ */
   void close() {
     pendingLetters.forEach(waiting -> waiting.answer.accept(SettleStatus.LEASE_LOST));
     pendingLetters.clear();
@@ -495,7 +490,7 @@ final class Leases {
       return Step.ack(
           pending.queue.subject,
           letter.getId(),
-          letter.getAttempts()); // it has expired, or was removed
+          letter.getAttempts()); // the message expired or was removed
     }
     MessageResponse message = MessageFrame.decode(reader.frame(pending.queue, read.get()));
     return Step.deadLetter(
@@ -506,7 +501,8 @@ final class Leases {
             .build());
   }
 
-  /** Proposes the step of a taken id, which stays taken until the step is committed. */
+  /**  Proposes the step of a taken ID, which stays taken until the step is committed.
+ */
   private void propose(SubjectQueue queue, Step step, Consumer<SettleStatus> answer) {
     cursors.advance(
         queue,
@@ -528,7 +524,8 @@ final class Leases {
     return batch.removeFirst();
   }
 
-  /** Returns the leases that a batch has left, without an attempt. */
+  /**  Releases a batch's remaining leases without counting an attempt.
+ */
   private void release(HeldBatch batch) {
     if (batch.leases.isEmpty()) {
       return;
@@ -564,7 +561,8 @@ final class Leases {
     }
   }
 
-  /** Takes all batches of a queue from their workers. */
+  /**  Revokes all of a queue's batches from their workers.
+ */
   void revoke(SubjectQueue queue) {
     for (HeldBatch batch :
         batches.values().stream()
@@ -575,10 +573,8 @@ final class Leases {
     }
   }
 
-  /**
-   * Tells the worker. The empty batch keeps its slot, so that a worker that hangs uses up no
-   * attempts of other messages.
-   */
+  /**  Notifies the worker that it lost a batch. The empty batch keeps its slot, so that a hung worker does not use up other messages' attempts.
+ */
   private void lose(HeldBatch batch) {
     if (batch.worker != null) {
       batch.worker.lost(batch.token);
@@ -586,12 +582,9 @@ final class Leases {
     }
   }
 
-  /**
-   * Takes back each batch whose time is over, or whose worker has timed out.
-   *
-   * @param pausedNanos for how long this node has just stood still; workers could not settle
-   *     meanwhile
-   */
+  /**  Revokes each batch whose lease has expired, or whose worker has timed out.
+ * @param pausedNanos how long this node was just paused; workers could not settle meanwhile
+ */
   void expire(long pausedNanos) {
     long nowNanos = term.nanos();
     for (HeldBatch batch : List.copyOf(batches.values())) {

@@ -3,25 +3,19 @@ package org.raftbroker.engine.queue.dispatch;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.proto.peer.DispatchRequest;
 
-/**
- * The connection of a worker to the leader of one shard, here or on another node. The leader's
- * frames go to a consumer, on any thread; one with a refusal is the last. Any thread; nothing
- * blocks.
+/**  A worker's connection to a local or remote shard leader. The leader's frames go to a consumer, on any thread; a frame with an error is the last frame. Thread-safe and non-blocking.
  */
 public interface Link {
-  /**
-   * From this many bytes on, the worker's end reports what its connection has accepted. The leader
-   * sends more before it waits.
-   */
+  /**  The relay acknowledges the data accepted by the worker's connection once it reaches this size. The leader's send window is larger.
+ */
   long CONFIRMED_BYTES = 128 * 1024;
 
-  /**
-   * For how long after a ping a worker may rely on its leases. A leader waits 2 s longer, for the
-   * way to the worker and for its handlers to stop.
-   */
+  /**  How long after a ping a worker may rely on its leases. A leader waits 2 s longer, to allow for network latency and for the worker's handlers to stop.
+ */
   long HELD_NANOS = TimeUnit.SECONDS.toNanos(8);
 
-  /** A link that was refused at once. */
+  /**  A link that was rejected immediately.
+ */
   Link ENDED =
       new Link() {
         @Override
@@ -33,6 +27,7 @@ public interface Link {
 
   void send(DispatchRequest request);
 
-  /** Ends the link. The worker keeps its leases if it returns in time. */
+  /**  Closes the link. The worker keeps its leases if it reconnects in time.
+ */
   void close();
 }

@@ -9,15 +9,15 @@ import org.raftbroker.group.Step;
 import org.raftbroker.group.StepResult;
 import org.raftbroker.raft.command.Command.AdvanceGroup;
 
-/**
- * Collects the steps of one group, and proposes them to the log together and in order. Only touched
- * on the dispatcher's thread.
+/**  Collects the steps of one group, and proposes them to the log together and in order. Confined to the dispatcher's thread.
  */
 final class Proposer {
-  /** Half of a default log entry. A dead letter with a larger body travels alone. */
+  /**  Half of a default log entry. A dead letter with a larger body is proposed alone.
+ */
   private static final int MAX_COMMAND_BYTES = 512 * 1024;
 
-  /** Beyond this, nothing is dispatched: skips and quick workers would outrun the log. */
+  /**  Dispatch pauses above this limit, because skips and fast workers would otherwise outrun the log.
+ */
   private static final long MAX_UNCOMMITTED_BYTES = 4 << 20;
 
   /** With fewer messages in flight, waiting would cost more time than it saves. */
@@ -25,7 +25,8 @@ final class Proposer {
 
   private static final Duration LINGER = Duration.ofMillis(5);
 
-  /** Heap bytes of a step and its callbacks, beside its content. */
+  /**  Heap usage of a step and its callbacks, excluding its content.
+ */
   private static final long STEP_BYTES = 256;
 
   private final LeaderTerm term;
@@ -63,14 +64,10 @@ final class Proposer {
     isUrgent = true;
   }
 
-  /**
-   * Proposes the steps, unless they should wait for more: a log entry costs far more than a step.
-   * They wait while workers have more other subjects to turn to than a commit could free, and
-   * briefly for the settlements of a busy group.
-   *
-   * @param ready subjects that wait for a worker
-   * @param inFlight messages that workers hold
-   */
+  /**  Proposes the pending steps, unless it is better to batch more of them, because a log entry costs far more than a step. Steps are held while more subjects are ready than a commit could unblock, and briefly to collect a busy group's settlements.
+ * @param ready the number of subjects waiting for a worker
+ * @param inFlight the number of messages held by workers
+ */
   void flushIfDue(int ready, int inFlight) {
     int count = steps.size();
     if (isUrgent || count >= ready + (inFlight >= BUSY_MESSAGES ? inFlight : 0)) {

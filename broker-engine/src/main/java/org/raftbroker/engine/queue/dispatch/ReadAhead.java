@@ -6,22 +6,23 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.StoredMessage;
 
-/**
- * Messages of a queue that were read before their turn, by rising id. One scan of small messages is
- * cheaper than a read for each. Only touched on the dispatcher's thread.
+/**  A queue's prefetched messages, in ascending ID order. One scan of small messages is cheaper than individual reads. Confined to the dispatcher's thread.
  */
 final class ReadAhead {
 
-  /** Most heap that a queue keeps between its turns. */
+  /**  Maximum heap that a queue retains between its turns.
+ */
   static final int MAX_BYTES = 4096;
 
-  /** Heap bytes of a message beside its frame. */
+  /**  Heap usage of a message, excluding its frame.
+ */
   private static final int MESSAGE_BYTES = 64;
 
   private final Deque<StoredMessage> messages = new ArrayDeque<>(0);
   private int bytes;
 
-  /** Returns how many bytes of frames it can keep, if they are like this one's. */
+  /**  Returns how many frame bytes fit in the buffer, assuming messages of the given message's size.
+ */
   static int frameBytesLike(StoredMessage message) {
     return MAX_BYTES / heapBytes(message) * message.frame().length;
   }
@@ -34,7 +35,8 @@ final class ReadAhead {
     return messages.peek();
   }
 
-  /** Returns a message that {@link #take} has just returned. */
+  /**  Puts back a message that {@link #take} has just returned.
+ */
   void putBack(StoredMessage message) {
     if (messages.isEmpty() || messages.element().id() > message.id()) {
       messages.addFirst(message);
@@ -52,7 +54,8 @@ final class ReadAhead {
     read.forEach(message -> bytes += heapBytes(message));
   }
 
-  /** Removes a message and all before it, and returns it; null if it is not here. */
+  /**  Removes and returns a message, discarding all earlier messages. Returns null if the message is not buffered.
+ */
   @Nullable StoredMessage take(long id) {
     dropBefore(id);
     StoredMessage first = messages.peek();
@@ -66,7 +69,8 @@ final class ReadAhead {
     }
   }
 
-  /** Drops the last messages until the others take at most this much heap. */
+  /**  Drops the last messages until the rest fit in {@code maxBytes} of heap.
+ */
   void trimTo(int maxBytes) {
     while (bytes > maxBytes) {
       bytes -= heapBytes(messages.removeLast());

@@ -4,7 +4,8 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 
-/** Refusals that concern groups. */
+/**  Creates group-related errors.
+ */
 public final class Refusals {
   private Refusals() {}
 
@@ -15,7 +16,8 @@ public final class Refusals {
             .formatted(Subject.shown(name)));
   }
 
-  /** Returns why a shard cannot serve groups now. */
+  /**  Returns the error for a shard that cannot currently serve groups.
+ */
   public static BrokerException noLeader(int shard, String why) {
     return new BrokerException(
         Reason.NO_QUORUM,

@@ -5,11 +5,7 @@ import java.util.TreeMap;
 import org.raftbroker.group.Group;
 import org.raftbroker.raft.command.Command.RegisterWorker;
 
-/**
- * Which workers of a group may hold leases, as the log knows it. A worker is registered before its
- * first lease, and a new leader leases nothing until all registered workers have stated what they
- * hold, or have timed out. So an election pauses delivery only for as long as they take to return
- * (Burrows, The Chubby Lock Service, 2006, section 2.9). Only touched on the dispatcher's thread.
+/**  Tracks the workers that are registered in the log as possible lease holders in a group. A worker is registered before its first lease, and a new leader grants no leases until all registered workers have reported their leases, or have timed out. So an election pauses delivery only for as long as they take to reconnect (Burrows, The Chubby Lock Service, 2006, section 2.9). Confined to the dispatcher's thread.
  */
 final class Sessions {
   private final LeaderTerm term;
@@ -23,7 +19,8 @@ final class Sessions {
     this.awaited = new TreeMap<>(term.reader.workers(group));
   }
 
-  /** Returns whether no worker can hold a lease that this leader does not know. */
+  /**  Returns whether this leader knows about every lease that a worker could hold.
+ */
   boolean areComplete() {
     if (!awaited.isEmpty() && !term.isNew()) {
       awaited.keySet().forEach(session -> propose(session, RegisterWorker.LEFT, () -> {}));
@@ -32,18 +29,14 @@ final class Sessions {
     return awaited.isEmpty();
   }
 
-  /**
-   * Returns whether a worker's claims cannot take a lease from one that is not back yet. An expired
-   * lease looks like the one that followed it.
-   */
+  /**  Returns whether a worker can claim leases without taking them from a worker that has not reconnected yet. An expired lease is indistinguishable from its successor.
+ */
   boolean mayClaim(AttachedWorker worker) {
     return awaited.containsKey(worker.session()) || areComplete();
   }
 
-  /**
-   * Registers a worker that has stated its leases. Returns false if an earlier leader has had a
-   * newer link of it, which may have received more.
-   */
+  /**  Registers a worker that has reported its leases. Returns false if a previous leader saw a newer link of the worker, which may have received more leases.
+ */
   boolean register(AttachedWorker worker, Runnable committed) {
     if (worker.generation() <= awaited.getOrDefault(worker.session(), RegisterWorker.LEFT)) {
       return false;
@@ -53,7 +46,8 @@ final class Sessions {
     return true;
   }
 
-  /** Records that a worker is gone and holds nothing. */
+  /**  Records that a worker is gone and holds no leases.
+ */
   void unregister(AttachedWorker worker) {
     if (!awaited.containsKey(worker.session())) {
       propose(worker.session(), RegisterWorker.LEFT, () -> {});

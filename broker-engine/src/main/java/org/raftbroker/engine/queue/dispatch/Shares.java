@@ -10,14 +10,12 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 
-/**
- * The due subjects of a fair group, by share. The share with the fewest batches in flight goes
- * first, and within it the oldest subject. Only touched on the dispatcher's thread.
+/**  The due subjects of a fair group, by share. The share with the fewest batches in flight goes first, and within it the oldest subject. Confined to the dispatcher's thread.
  */
 final class Shares {
   private final Group group;
   private final Map<String, Share> byPrefix = new HashMap<>();
-  // Those with due subjects.
+  // The shares that have due subjects.
   private final NavigableSet<Share> turns =
       new TreeSet<>(
           Comparator.<Share>comparingInt(share -> share.batches)

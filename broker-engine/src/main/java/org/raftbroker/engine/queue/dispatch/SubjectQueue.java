@@ -9,30 +9,30 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * One subject of a group while it has work: which of its messages may go to a worker next, and
- * since when. Its cursor is ahead of the store by the steps that are not committed yet. Only
- * touched on the dispatcher's thread.
+/**  A group's in-memory state for a subject with pending work: which message may be delivered next, and when it became due. Its cursor is ahead of the store by the steps that are not committed yet. Confined to the dispatcher's thread.
  */
 abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
-  /** Heap of a queue and its places in the scheduler, with a name of usual length. */
+  /**  Heap usage of a queue and its scheduler entries, with a typical subject name.
+ */
   private static final int HEAP_BYTES = 640;
 
-  /** An id that may be leased from a time on, in milliseconds since the Unix epoch; 0: any time. */
+  /**  An ID and the earliest time at which it may be leased, in milliseconds since the Unix epoch; 0 for immediately.
+ */
   record Next(long id, long dueMillis) {}
 
   final Subject subject;
   final Cursor cursor;
   final ReadAhead ahead = new ReadAhead();
 
-  /** Its place in the scheduler, which alone writes it. */
+  /**  The queue's position in the scheduler. Written only by the scheduler.
+ */
   final Placement placement = new Placement();
 
-  // Ids that a worker holds, or whose settlement is not committed yet.
+  // IDs that a worker holds, or whose settlement is not committed yet.
   private final Set<Long> taken = new HashSet<>(2);
   private long lastMessageId;
   private long firstKeptId;
-  // No message that is still unread was due before this time.
+  // A lower bound on the due times of the unread messages.
   private long sinceMillis;
   private int pins;
   private boolean awaitsCommit;
@@ -44,7 +44,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
   static final class Placement {
     int bucket;
 
-    /** The line that it waits in, if any. The next two fields must not change meanwhile. */
+    /**  The wait list that contains this queue, if any. The next two fields must not change while the queue is listed.
+ */
     @Nullable NavigableSet<SubjectQueue> line;
 
     long dueMillis;
@@ -65,24 +66,26 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
         : new UnorderedQueue(group, subject, cursor, nowMillis);
   }
 
-  /**
-   * Returns the id with which the next batch begins; null if none can until something else happens.
-   */
+  /**  Returns the first ID of the next batch, or null if no batch can start until the state changes.
+ */
   abstract @Nullable Next next(long nowMillis);
 
-  /** Returns since when the result of {@link #next} has been due, as far as it is known. */
+  /**  Returns the best known time at which the result of {@link #next} became due.
+ */
   long dueSince(Next next) {
     return Math.max(next.dueMillis, sinceMillis);
   }
 
-  /** Records that no unread message was due before a time. Returns whether that is news. */
+  /**  Records a lower bound on the due times of the unread messages. Returns whether the bound changed.
+ */
   boolean learnSince(long millis) {
     boolean isLater = millis > sinceMillis;
     sinceMillis = Math.max(sinceMillis, millis);
     return isLater;
   }
 
-  /** Learns what was published or removed. Either can make a message due now. */
+  /**  Updates the queue after a publish or removal. Either can make a message due now.
+ */
   void learn(SubjectState state, long nowMillis) {
     lastMessageId = Math.max(lastMessageId, state.head().messageId());
     firstKeptId = Math.max(firstKeptId, state.firstId());
@@ -90,7 +93,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     ahead.dropBefore(firstKeptId);
   }
 
-  /** Returns the id of the group's last message, as far as the dispatcher has learned. */
+  /**  Returns the ID of the group's last message known to the dispatcher.
+ */
   long head() {
     return cursor.head(lastMessageId);
   }
@@ -103,18 +107,18 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return cursor.isRemoved(id, firstKeptId);
   }
 
-  /** Returns whether an id may join a batch, or be claimed for one, whatever the time. */
+  /**  Returns whether an ID may join a batch, or be claimed for one, ignoring its due time.
+ */
   boolean isFree(long id) {
     return id <= head() && cursor.unsettled(id) != null && !taken.contains(id);
   }
 
-  /**
-   * Holds back an id that {@link #next} returned. The store does not need to know: it finds the
-   * same reason again.
-   */
+  /**  Delays an ID that {@link #next} returned. The delay is not persisted, because it can be derived from the store again.
+ */
   abstract void delay(long id, long dueMillis);
 
-  /** Keeps an id from other batches until it is given back. */
+  /**  Excludes an ID from other batches until it is given back.
+ */
   void take(long id) {
     taken.add(id);
   }
@@ -127,12 +131,14 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return !taken.isEmpty();
   }
 
-  /** Returns a taken id, whether it is settled now or not. */
+  /**  Releases a taken ID, whether or not it was settled.
+ */
   void giveBack(long id) {
     taken.remove(id);
   }
 
-  /** Returns the time before which the log allows no attempt of an unsettled id. */
+  /**  Returns the earliest time at which the log allows another attempt for an unsettled ID.
+ */
   long dueMillis(long id) {
     Cursor.Open open = cursor.unsettled(id);
     return open == null || isRemoved(id) ? 0 : open.dueMillis();
@@ -142,12 +148,14 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return HEAP_BYTES + cursor.openBytes() + ahead.heapBytes();
   }
 
-  /** Returns whether the store has all that this queue knows. */
+  /**  Returns whether all of this queue's state is persisted in the store.
+ */
   boolean mayBeForgotten() {
     return taken.isEmpty() && pins == 0 && !blocked;
   }
 
-  /** Keeps it in memory while a step is not committed: the store would give an older cursor. */
+  /**  Pins the queue in memory while a step is uncommitted, because the store would return a stale cursor.
+ */
   void pin() {
     pins++;
   }
@@ -158,7 +166,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     hasSkipped &= pins > 0;
   }
 
-  /** Records that one of its uncommitted steps is a skip. */
+  /**  Records that one of the queue's uncommitted steps is a skip.
+ */
   void skipped() {
     hasSkipped = pins > 0;
   }
@@ -167,12 +176,14 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return hasSkipped;
   }
 
-  /** Allows no lease until its steps are committed. */
+  /**  Prevents new leases until the queue's steps are committed.
+ */
   void awaitCommit() {
     awaitsCommit = pins > 0;
   }
 
-  /** Allows no lease, and keeps it in memory, while a read is in progress. */
+  /**  Prevents new leases and pins the queue in memory while a read is in flight.
+ */
   void block() {
     blocked = true;
   }
@@ -185,7 +196,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return blocked || awaitsCommit || dropped;
   }
 
-  /** Records that it has left the scheduler. It is never leased from again. */
+  /**  Marks the queue as removed from the scheduler. It grants no further leases.
+ */
   void drop() {
     dropped = true;
   }
@@ -194,7 +206,8 @@ abstract sealed class SubjectQueue permits OrderedQueue, UnorderedQueue {
     return dropped;
   }
 
-  /** Records that the ids before the group's start are skipped. */
+  /**  Records that the IDs before the group's start are skipped.
+ */
   void begin() {
     begun = true;
   }

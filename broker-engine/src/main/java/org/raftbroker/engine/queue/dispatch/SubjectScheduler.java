@@ -22,18 +22,12 @@ import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * The subjects of a group that have work, the one that has been due longest first. It is a priority
- * queue whose front is in memory, and whose rest is the store's index of pending work. Each bucket
- * of the index has a <em>boundary</em>: all its entries before that have a queue in memory. Only
- * touched on the dispatcher's thread.
- *
- * <p>The index has only a lower bound of each due time, because raising it with each settlement
- * would double the writes. A queue learns the exact time from its messages, and stores it when it
- * leaves memory.
+/**  Orders a group's subjects with pending work by due time, oldest first. It is a priority queue whose front is in memory, and whose remainder is the store's pending-work index. Each bucket of the index has a <em>boundary</em>: all entries before the boundary have a queue in memory. Confined to the dispatcher's thread. 
+ * <p>The index has only a lower bound of each due time, because raising it with each settlement would double the writes. A queue learns the exact time from its messages, and stores it when it is evicted.
  */
 final class SubjectScheduler {
-  /** The accuracy of leases and delays, and the longest wait of a step for others. */
+  /**  The resolution of lease timeouts and delays, and the maximum time that a step waits to be batched.
+ */
   static final Duration TICK = Duration.ofMillis(50);
 
   static final Comparator<SubjectQueue> OLDEST_FIRST =
@@ -42,7 +36,8 @@ final class SubjectScheduler {
               ? Long.compare(one.placement.dueMillis, other.placement.dueMillis)
               : Long.compare(one.placement.sequence, other.placement.sequence);
 
-  /** Entries that one read of the index returns, for all buckets: about a millisecond. */
+  /**  The number of entries per index read, across all buckets. A read takes about a millisecond.
+ */
   private static final int PAGE = 256;
 
   private static final int MIN_PAGE = 4;
@@ -58,7 +53,7 @@ final class SubjectScheduler {
   private final Group group;
   private final ShardReader reader;
   private final Steps steps;
-  // For the queues that may leave memory, and for all others with their leases.
+  // Separate accounts for evictable queues, and for all other queues and their leases.
   private final MemoryBudget.Account idle;
   private final MemoryBudget.Account busy;
   private final Map<Subject, SubjectQueue> queues = new HashMap<>();
@@ -69,7 +64,7 @@ final class SubjectScheduler {
   private long sequence;
   private int ready;
   private int polledBucket;
-  // Since the last tick.
+  // Whether a waiting queue was evicted since the last tick.
   private boolean hasEvictedWaiting;
 
   private static final class Bucket {
@@ -77,7 +72,8 @@ final class SubjectScheduler {
     // Null if all entries have a queue.
     @Nullable Pending boundary;
 
-    /** Returns whether the index may have work that has been due since before a time. */
+    /**  Returns whether the index may have work that became due before the given time.
+ */
     boolean mayHaveWorkBefore(long millis) {
       return boundary != null && boundary.dueMillis() < millis;
     }
@@ -87,9 +83,9 @@ final class SubjectScheduler {
     }
   }
 
-  /**
-   * @param group only its settings that cannot change are used
-   */
+  /** 
+ * @param group the group, of which only the immutable settings are used
+ */
   SubjectScheduler(
       Group group, ShardReader reader, MemoryBudget memory, String tenant, Steps steps) {
     this.group = group;
@@ -130,7 +126,8 @@ final class SubjectScheduler {
   }
 
   private boolean isWorthLoading(Pending pending, long nowMillis) {
-    // A share must not wait for a flood that only has the same bucket.
+    // A share must not wait behind another share's backlog just because they hash to the same
+    // bucket.
     boolean isAtFront =
         !buckets.get(pending.bucket()).mayHaveWorkBefore(pending.dueMillis())
             || (shares != null && !shares.hasDueSubject(pending.subject()));
@@ -142,9 +139,11 @@ final class SubjectScheduler {
         && dueMillis > horizonMillis(nowMillis) + NEAR_MILLIS;
   }
 
-  /** A clock that was ahead has left its time in the log, but must not delay messages. */
+  /**  Returns the due-time horizon. A fast clock may have advanced the log time, which must not delay messages.
+ */
   private long horizonMillis(long nowMillis) {
-    // Without room for the delayed ones among them, they would be read and evicted without end.
+    // If the delayed queues do not fit in memory, they would otherwise be loaded and evicted
+    // endlessly.
     return hasEvictedWaiting ? nowMillis : Math.max(nowMillis, reader.lastTimeMillis());
   }
 
@@ -173,10 +172,8 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**
-   * Returns the queue of a subject that a worker or an administrator names, even if there is no
-   * room for it. The caller must {@link #place} it afterwards.
-   */
+  /**  Returns the queue of a subject that a worker or an administrator refers to, even if that exceeds the memory budget. The caller must {@link #place} it afterwards.
+ */
   SubjectQueue load(Subject subject, long nowMillis) {
     SubjectQueue known = queues.get(subject);
     SubjectQueue queue =
@@ -188,10 +185,8 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /**
-   * Reads a page of each bucket whose index may have older work than memory. Returns whether it has
-   * read any.
-   */
+  /**  Loads a page from each bucket whose index may have older work than the in-memory queues. Returns whether any page was read.
+ */
   boolean load(long nowMillis) {
     long horizonMillis = horizonMillis(nowMillis);
     boolean hasRead = false;
@@ -212,7 +207,7 @@ final class SubjectScheduler {
   private void loadPage(Bucket bucket, long horizonMillis, long nowMillis) {
     int limit = Math.max(MIN_PAGE, PAGE / buckets.size());
     List<Pending> page = reader.pending(requireNonNull(bucket.boundary), limit + 1);
-    // From here on, a queue that leaves memory moves the boundary back.
+    // From here on, evicting a queue moves the boundary back.
     bucket.boundary = null;
     for (int i = 0; i < page.size(); i++) {
       Pending pending = page.get(i);
@@ -232,14 +227,16 @@ final class SubjectScheduler {
     }
   }
 
-  /** Replaces a queue by one with another cursor. The old one is never leased from again. */
+  /**  Replaces a queue with a new queue that has a different cursor. The old queue grants no further leases.
+ */
   SubjectQueue replace(SubjectQueue old, Cursor cursor, long nowMillis) {
     drop(old);
     add(old.subject, cursor, nowMillis);
     return load(old.subject, nowMillis);
   }
 
-  /** Drops a subject's queue, so that the store decides again. Returns it; null if it had none. */
+  /**  Discards a subject's queue, so that it is reloaded from the store. Returns the queue, or null if there was none.
+ */
   @Nullable SubjectQueue discard(Subject subject) {
     SubjectQueue queue = queues.get(subject);
     if (queue != null) {
@@ -249,7 +246,8 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /** Puts a queue where it belongs after a change: in a line, or out of memory. */
+  /**  Repositions a queue after a change, by adding it to a wait list or evicting it.
+ */
   void place(SubjectQueue queue, long nowMillis) {
     if (queue.isDropped()) {
       return;
@@ -306,14 +304,12 @@ final class SubjectScheduler {
     place.countedBytes = bytes;
   }
 
-  /**
-   * Leaves a queue to the index. Returns false if it must first store its due time there, and keep
-   * its place meanwhile.
-   */
+  /**  Evicts a queue from memory. Returns false if its due time must first be written to the index, in which case the queue keeps its position.
+ */
   private boolean evict(SubjectQueue queue) {
     Pending pending = reader.pending(group, queue.subject);
     boolean isExact = pending == null || pending.dueMillis() >= queue.placement.dueMillis;
-    // The index refuses a time as long as a removed message comes first.
+    // The index rejects a new due time while the first unsettled message is a removed message.
     if (isExact || queue.isRemoved(queue.cursor.firstId())) {
       drop(queue);
       Optional.ofNullable(pending).ifPresent(this::leaveToIndex);
@@ -331,12 +327,13 @@ final class SubjectScheduler {
     queue.drop();
   }
 
-  /** Evicts the queues that are due last, until the others fit. Each bucket keeps its first one. */
+  /**  Evicts the queues that are due last, until the others fit. Each bucket keeps its first queue.
+ */
   void trim() {
     hasEvictedWaiting |= idle.isFull() && !waiting.isEmpty();
     trim(waiting, 0);
     if (idle.isFull()) {
-      // The longest lines first, down to the average.
+      // Trim the longest wait lists first, down to the average length.
       int keep = Math.max(1, ready / buckets.size());
       buckets.forEach(bucket -> trim(bucket.due, keep));
       buckets.forEach(bucket -> trim(bucket.due, 1));
@@ -354,10 +351,8 @@ final class SubjectScheduler {
     }
   }
 
-  /**
-   * Returns the queue whose turn it is; null if none is due, or the index must be read first. The
-   * caller must {@link #place} it afterwards.
-   */
+  /**  Returns the queue whose turn it is, or null if none is due, or the index must be read first. The caller must {@link #place} it afterwards.
+ */
   @Nullable SubjectQueue poll(long nowMillis) {
     NavigableSet<SubjectQueue> all = buckets.get(0).due;
     SubjectQueue queue = shares != null ? shares.first() : all.isEmpty() ? null : all.first();
@@ -372,14 +367,16 @@ final class SubjectScheduler {
     return queue;
   }
 
-  /** Returns whether a polled queue must wait for others, if it has been due only since a time. */
+  /**  Returns whether other queues have older work than a polled queue that became due at the given time.
+ */
   boolean hasOlderWork(SubjectQueue queue, long millis) {
     Bucket bucket = buckets.get(queue.placement.bucket);
     return bucket.mayHaveWorkBefore(millis)
         || (!bucket.due.isEmpty() && bucket.due.first().placement.dueMillis < millis);
   }
 
-  /** Records that workers hold so many more batches and bytes of a subject; negative for fewer. */
+  /**  Adjusts the number of batches and bytes that workers hold for a subject. The deltas may be negative.
+ */
   void countLeases(Subject subject, int batches, int heapBytes) {
     busy.add(heapBytes);
     if (shares != null && batches != 0) {
@@ -392,7 +389,8 @@ final class SubjectScheduler {
     return busy.isFull();
   }
 
-  /** Returns whether workers claim more than an earlier leader can have granted. */
+  /**  Returns whether workers claim more than an earlier leader could have granted.
+ */
   boolean isOverdrawn() {
     return busy.isOverdrawn();
   }
@@ -401,17 +399,20 @@ final class SubjectScheduler {
     return busy.isTenantOverdrawn();
   }
 
-  /** Returns whether all queues would stay in memory with the messages that they read ahead. */
+  /**  Returns whether all queues would still fit in memory with their prefetched messages.
+ */
   boolean mayReadAhead() {
     return 2L * queues.size() * ReadAhead.MAX_BYTES < idle.limitBytes();
   }
 
-  /** Returns how many queues are in line for a worker. */
+  /**  Returns how many queues are waiting for a worker.
+ */
   int ready() {
     return ready;
   }
 
-  /** Puts the queues that have become due in line. */
+  /**  Marks the queues that have become due as ready.
+ */
   void tick(long nowMillis) {
     hasEvictedWaiting = false;
     while (!waiting.isEmpty() && waiting.first().placement.dueMillis <= nowMillis) {
@@ -419,7 +420,8 @@ final class SubjectScheduler {
     }
   }
 
-  /** Returns why no queue is in line, or would be for an idle worker. */
+  /**  Returns why no queue is ready, or would be ready for an idle worker.
+ */
   GroupStatus.Idle idle() {
     if (queues.size() > waiting.size()) {
       return GroupStatus.Idle.SUBJECTS_BUSY;
@@ -430,7 +432,8 @@ final class SubjectScheduler {
         : GroupStatus.Idle.WAITING;
   }
 
-  /** Frees its memory for other groups. */
+  /**  Frees the scheduler's memory for other groups.
+ */
   void close() {
     idle.close();
     busy.close();

@@ -6,10 +6,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.function.BooleanSupplier;
 
-/**
- * The messages that wait for a worker which holds nothing else. Only if that worker dies, too, does
- * their attempt count. Kafka's share groups also deliver a suspect alone (apache/kafka#20837). Only
- * touched on the dispatcher's thread.
+/**  Suspect messages that are waiting for a worker with no other leases. The attempt counts as failed only if that worker also dies. Kafka's share groups also deliver a suspect alone (apache/kafka#20837). Confined to the dispatcher's thread.
  */
 final class Suspects {
   private static final Duration READ_RETRY = Duration.ofSeconds(1);
@@ -20,7 +17,7 @@ final class Suspects {
   private final Workers workers;
   private final Leases leases;
   private final Queue<Suspect> waiting = new ArrayDeque<>();
-  // They keep no content, so it is read again for one at a time.
+  // Suspects do not retain their content, so they are reread one at a time.
   private boolean isReading;
 
   private record Suspect(SubjectQueue queue, long id) {}
@@ -38,7 +35,8 @@ final class Suspects {
     waiting.add(new Suspect(queue, id));
   }
 
-  /** Isolates workers as needed, and gives the next suspect to one that is ready. */
+  /**  Isolates workers as needed, and gives the next suspect to a worker that is ready.
+ */
   void serve(BooleanSupplier mayLease) {
     AttachedWorker worker = workers.isolate(mayLease.getAsBoolean() ? waiting.size() : 0);
     if (worker == null || isReading) {

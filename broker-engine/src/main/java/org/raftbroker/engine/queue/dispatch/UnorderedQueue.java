@@ -10,26 +10,26 @@ import org.raftbroker.group.Group;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * A subject with many batches at a time. Messages that have returned and are due go before new
- * ones.
+/**  A subject queue with multiple batches in flight. Due redeliveries take priority over new messages.
  */
 final class UnorderedQueue extends SubjectQueue {
-  /** Heap of an entry of {@link #returned}. */
+  /**  Heap usage of an entry of {@link #returned}.
+ */
   private static final int NEXT_BYTES = 40;
 
-  /** Open ids of a cursor that costs several times as much to read and write as a message. */
+  /**  The size of the open IDs at which a cursor costs several times as much to read and write as a message.
+ */
   private static final int LARGE_CURSOR_BYTES = 1024;
 
   private final Group group;
 
   private final long loadedMillis;
-  // Unsettled ids below newId that no batch has. Entries that a batch or a claim has made obsolete
-  // are removed when they reach the front.
+  // Unsettled IDs below newId that are not in any batch. Entries that a batch or a claim has made
+  // obsolete are removed when they reach the front.
   private final Queue<Next> returned =
       new PriorityQueue<>(1, Comparator.comparingLong(Next::dueMillis).thenComparingLong(Next::id));
 
-  // The lowest id that was never considered.
+  // The lowest ID that was never considered.
   private long newId;
 
   UnorderedQueue(Group group, Subject subject, Cursor cursor, long nowMillis) {
@@ -65,10 +65,8 @@ final class UnorderedQueue extends SubjectQueue {
     return super.heapBytes() + NEXT_BYTES * returned.size();
   }
 
-  /**
-   * Lets a large cursor go first with all that was due when it was read. Otherwise it would be read
-   * and written again for each message.
-   */
+  /**  Prioritizes all messages of a large cursor that were due when it was loaded. Otherwise the cursor would be loaded and stored again for each message.
+ */
   @Override
   long dueSince(Next next) {
     boolean goesFirst =
@@ -89,7 +87,8 @@ final class UnorderedQueue extends SubjectQueue {
     }
   }
 
-  /** Its cursor may know of a message before the dispatcher has learned of it. */
+  /**  Returns the head. The cursor may refer to a message that the dispatcher has not been notified of yet.
+ */
   @Override
   long head() {
     return Math.max(super.head(), cursor.passedId());

@@ -13,7 +13,8 @@ import org.raftbroker.engine.queue.dispatch.AttachedWorker.Registration;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/** The workers of one group, and whose turn it is. Only touched on the dispatcher's thread. */
+/**  The workers of one group, and their round-robin order. Confined to the dispatcher's thread.
+ */
 final class Workers {
 
   private final LeaderTerm term;
@@ -21,7 +22,7 @@ final class Workers {
   private final Runnable wake;
   // Includes workers without a link that still hold batches.
   private final Map<Long, AttachedWorker> bySession = new LinkedHashMap<>();
-  // Those that had room when they changed last.
+  // The workers that had free capacity as of their last change.
   private final Set<AttachedWorker> line = new LinkedHashSet<>();
 
   private boolean isIsolating;
@@ -44,9 +45,8 @@ final class Workers {
     return (int) bySession.values().stream().filter(worker -> !worker.isClosed()).count();
   }
 
-  /**
-   * Adds a worker and returns the previous one of its session, if any. Closes the older of the two.
-   */
+  /**  Adds a worker and returns its session's previous worker, if any. Closes the older of the two.
+ */
   @Nullable AttachedWorker add(AttachedWorker worker) {
     AttachedWorker previous = bySession.get(worker.session());
     boolean isNewer = previous == null || worker.succeeds(previous);
@@ -63,7 +63,8 @@ final class Workers {
     return previous;
   }
 
-  /** Lets a worker receive batches as soon as the next leader would wait for it. */
+  /**  Registers a worker, which may receive batches once the next leader is guaranteed to wait for it.
+ */
   void register(AttachedWorker worker) {
     if (worker.registration == Registration.NONE
         && sessions.register(
@@ -76,10 +77,8 @@ final class Workers {
     }
   }
 
-  /**
-   * Stops new batches for up to half of the workers, as long as suspects wait. Returns one of them
-   * that holds nothing; null if none does yet.
-   */
+  /**  Stops new batches for up to half of the workers while suspects are waiting. Returns an isolated worker with no leases, or null if there is none yet.
+ */
   @Nullable AttachedWorker isolate(int suspects) {
     if (suspects == 0) {
       if (isIsolating) {
@@ -98,7 +97,7 @@ final class Workers {
         Math.min(suspects, (able.size() + 1) / 2)
             - able.stream().filter(AttachedWorker::isIsolated).count();
     for (AttachedWorker worker : able) {
-      // An idle worker is always worth it: the others may have long jobs.
+      // Always isolate an idle worker, because the other workers may be running long jobs.
       boolean isFirstIdle = worker == able.get(0) && worker.messages() == 0;
       if (!worker.isIsolated() && (missing-- > 0 || isFirstIdle)) {
         worker.isolate();
@@ -107,7 +106,8 @@ final class Workers {
     return able.stream().filter(AttachedWorker::isAlone).findFirst().orElse(null);
   }
 
-  /** Records that a worker may have room, or a frame to send. */
+  /**  Records that a worker may have free capacity, or a frame to send.
+ */
   void changed(AttachedWorker worker) {
     if (worker.hasRoom()) {
       line.add(worker);
@@ -115,7 +115,8 @@ final class Workers {
     wake.run();
   }
 
-  /** Returns whether a worker has room for a batch. */
+  /**  Returns whether any worker has capacity for a batch.
+ */
   boolean hasRoom() {
     for (Iterator<AttachedWorker> first = line.iterator(); first.hasNext(); first.remove()) {
       if (first.next().hasRoom()) {
@@ -135,7 +136,8 @@ final class Workers {
     line.add(worker);
   }
 
-  /** Returns the bytes that are on their way to the workers. */
+  /**  Returns the number of bytes in transit to the workers.
+ */
   long transitBytes(long nowNanos) {
     long bytes = 0;
     for (AttachedWorker worker : bySession.values()) {
@@ -144,10 +146,8 @@ final class Workers {
     return bytes;
   }
 
-  /**
-   * Asks as many of the workers that shards share for a slot as subjects are ready; with none,
-   * returns all slots.
-   */
+  /**  Requests a slot from one shared worker per ready subject. If no subject is ready, gives back all borrowed slots.
+ */
   void offerWork(int ready) {
     int unoffered = ready;
     for (AttachedWorker worker : bySession.values()) {
@@ -159,11 +159,9 @@ final class Workers {
     }
   }
 
-  /**
-   * Closes silent links, and forgets the workers that are gone and hold nothing.
-   *
-   * @param pausedNanos for how long this node has just stood still
-   */
+  /**  Closes unresponsive links, and removes disconnected workers that hold no leases.
+ * @param pausedNanos how long this node was just paused
+ */
   void tick(long pausedNanos) {
     for (Iterator<AttachedWorker> each = bySession.values().iterator(); each.hasNext(); ) {
       AttachedWorker worker = each.next();

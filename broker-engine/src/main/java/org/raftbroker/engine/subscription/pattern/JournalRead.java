@@ -10,7 +10,8 @@ import org.raftbroker.raft.ReplicatedShard;
 import org.raftbroker.storage.JournalPage;
 import org.raftbroker.storage.MessageRange;
 
-/** One read of a pattern in the order of the journal. */
+/**  One read for a pattern, in journal order.
+ */
 record JournalRead(ReplicatedShard shard, JournalPage page) {
   static final int MAX_RANGES = 256;
 
@@ -24,16 +25,14 @@ record JournalRead(ReplicatedShard shard, JournalPage page) {
         .allMatch(range -> shard.isStoredHere(range.subject(), range.fromId()));
   }
 
-  /**
-   * Reads the messages that the page names, up to {@link Matches#MAX_BYTES}; those in the archive
-   * at the same time.
-   */
+  /**  Reads the messages listed in the page, up to {@link Matches#MAX_BYTES}. Archived messages are read concurrently.
+ */
   CompletableFuture<MatchResponse> messages() {
     List<CompletableFuture<MessageRange>> reads = new ArrayList<>();
     int left = Matches.MAX_BYTES;
     for (int i = 0; i < Math.min(MAX_RANGES, page.ranges().size()) && left > 0; i++) {
       JournalPage.Range range = page.ranges().get(i);
-      // A read of removed ids returns the next message instead, which may be far larger than the
+      // A read of removed IDs returns the next message instead, which may be far larger than the
       // range.
       CompletableFuture<MessageRange> read =
           range.toId() < shard.reader().firstId(range.subject())

@@ -11,15 +11,15 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.storage.JournalPosition;
 
-/**
- * Wakes the readers of one shard's journal when a message for their pattern is applied, and tells
- * them how far they can skip. So a quiet pattern reads nothing of a busy journal. Any thread.
+/**  Wakes the readers of one shard's journal when a message for their pattern is applied, and tells them how far they can skip. A pattern without traffic therefore never has to scan a busy journal. Thread-safe.
  */
 final class JournalWaiters {
-  /** Pattern comparisons per entry. Beyond them, all readers search the entry on their threads. */
+  /**  Maximum number of pattern comparisons per entry. Beyond this limit, all readers scan the entry on their own threads.
+ */
   private static final int MAX_COMPARISONS = 250_000;
 
-  /** A reader's registration, with a position before which nothing has matched since. */
+  /**  A reader's registration, with the position up to which nothing has matched since it registered.
+ */
   final class Waiter implements AutoCloseable {
     private final SubjectPattern pattern;
     private final CompletableFuture<JournalPosition> position = new CompletableFuture<>();
@@ -28,7 +28,8 @@ final class JournalWaiters {
       this.pattern = pattern;
     }
 
-    /** Completes on the apply thread, or when it is closed. */
+    /**  Completes on the apply thread, or when the waiter is closed.
+ */
     CompletableFuture<JournalPosition> position() {
       return position;
     }
@@ -78,10 +79,8 @@ final class JournalWaiters {
     end = after;
   }
 
-  /**
-   * Lets all waiting readers resume where they were, because the store has messages that were never
-   * reported.
-   */
+  /**  Lets all waiting readers resume from their previous positions, because the store has messages that were never reported.
+ */
   synchronized void skippedAhead() {
     end = JournalPosition.at(0);
     waiting.values().forEach(Waiter::close);

@@ -32,9 +32,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Reads the messages of patterns from this node's replicas, for its own subscribers and for other
- * nodes. Any thread; nothing blocks.
+/**  Reads the messages that match a pattern from this node's replicas, for its own subscribers and for other nodes. Thread-safe and non-blocking.
  */
 public final class Matches implements ApplyListener, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Matches.class);
@@ -58,10 +56,11 @@ public final class Matches implements ApplyListener, AutoCloseable {
   private final List<JournalWaiters> waiters;
   private final Scheduler reads;
 
-  /** Their own threads, because scans wait for the archive. */
+  /**  Dedicated threads, because scans wait for the archive.
+ */
   private final Scheduler scans;
 
-  // Their queues need no limit, because a subscription has one read per shard at a time.
+  // The limiters' queues need no limit, because a subscription has one read per shard at a time.
   private final FairLimiter readTurns;
   private final FairLimiter scanTurns;
 
@@ -76,16 +75,14 @@ public final class Matches implements ApplyListener, AutoCloseable {
     shards.afterSplits(() -> waiters.forEach(JournalWaiters::skippedAhead));
   }
 
-  /**
-   * Returns the next messages after a position, including expired ones; a refusal is a normal
-   * answer.
-   */
+  /**  Returns the next messages after a position, including expired ones. Errors are returned in the response.
+ */
   public CompletableFuture<MatchResponse> read(MatchRequest request) {
     return inTurn(SubjectPattern.accepted(request.getPattern()), () -> readNow(request))
         .thenApply(response -> withNextMode(response, request.getMode()))
         .exceptionally(Matches::refusal)
-        // Afterwards: a position beyond a split would make the caller miss the new shard's
-        // messages.
+        // Checked after the read, because a position beyond a split would make the caller miss the
+        // new shard's messages.
         .thenApply(answer -> missesASplit(request) ? shardCount() : answer);
   }
 
@@ -132,7 +129,8 @@ public final class Matches implements ApplyListener, AutoCloseable {
         && known.range(shard).modulus() > expected(request).modulus();
   }
 
-  /** Returns the subjects that the caller expects of the shard. The replica may have more. */
+  /**  Returns the hash range that the caller expects of the shard. The replica's range may be larger.
+ */
   private HashRange expected(MatchRequest request) {
     int count = Math.max(request.getShards(), request.getShard() + 1);
     return Layout.of(all.layout().first()).atLeast(count).range(request.getShard());
@@ -202,7 +200,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
       JournalPosition from,
       MatchMode mode,
       boolean mayWait) {
-    // Before the read, so that no entry falls between the two.
+    // Register before the read, so that no entry is missed in between.
     JournalWaiters.Waiter waiter = waiters.get(shard.number()).await(pattern);
     boolean waits = false;
     try {
@@ -244,7 +242,8 @@ public final class Matches implements ApplyListener, AutoCloseable {
     }
   }
 
-  /** Catches up if a scan began at a replica that was further. */
+  /**  Catches up if a scan started on a replica that was further ahead.
+ */
   private static CompletableFuture<Void> reach(ReplicatedShard shard, long timeMillis) {
     return shard.reader().lastTimeMillis() < timeMillis
         ? shard.local().readBarrier()
@@ -276,7 +275,7 @@ public final class Matches implements ApplyListener, AutoCloseable {
     try {
       waiters.get(shard).applied(messages, shards.get(shard).reader()::journalEnd);
     } catch (StoreException e) {
-      onSkippedAhead(shard); // it does not serve, so its readers must look for themselves
+      onSkippedAhead(shard); // not serving, so the readers must check for themselves
     }
   }
 

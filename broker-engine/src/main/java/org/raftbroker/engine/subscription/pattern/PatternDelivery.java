@@ -38,14 +38,17 @@ import org.raftbroker.storage.JournalPosition;
 import org.raftbroker.time.FairLimiter;
 import org.raftbroker.time.Scheduler;
 
-/** This node's subscriptions of patterns. Any thread; nothing blocks. */
+/**  This node's pattern subscriptions. Thread-safe and non-blocking.
+ */
 public final class PatternDelivery {
-  /** For so long, the replicas of a shard are tried in turn; longer than an election takes. */
+  /**  How long to keep trying a shard's replicas. Longer than an election.
+ */
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final Duration RETRY = Duration.ofMillis(100);
 
-  /** Most bytes of broadcasts that may wait for event loops, counted once for each subscription. */
+  /**  Maximum size of broadcasts queued for event loops, counted once per subscription.
+ */
   private static final long MAX_WAITING_BROADCAST_BYTES = 32 << 20;
 
   /** How many reads of each kind may be in progress or waiting for an event loop. */
@@ -56,7 +59,8 @@ public final class PatternDelivery {
     /** Returns the other members that have a replica of a shard. */
     List<String> members(int shard);
 
-    /** Reads as {@link Matches#read} does; fails if the member does not answer in time. */
+    /**  Calls {@link Matches#read} on a member; fails if the member does not respond in time.
+ */
     CompletableFuture<MatchResponse> read(String memberId, MatchRequest request);
   }
 
@@ -74,7 +78,7 @@ public final class PatternDelivery {
 
   private final AtomicLong waitingBroadcastBytes = new AtomicLong();
 
-  // Which of the other replicas to ask. It moves on after each failure.
+  // The index of the remote replica to query. Advanced after each failure.
   private final AtomicIntegerArray turns = new AtomicIntegerArray(Layout.MAX_SHARDS);
 
   // Guarded by "this".
@@ -99,13 +103,9 @@ public final class PatternDelivery {
     this.observer = observer;
   }
 
-  /**
-   * Starts a subscription as {@link Delivery#subscribe} does. It sends nothing before its {@link
-   * PatternSubscription#onReady}.
-   *
-   * @throws BrokerException {@link Reason#START_INVALID} for an id, or a position that this cluster
-   *     did not give
-   */
+  /**  Starts a subscription as {@link Delivery#subscribe} does. It sends nothing before its {@link PatternSubscription#onReady}.
+ * @throws BrokerException {@link Reason#START_INVALID} for an ID, or a position that this cluster did not issue
+ */
   public CompletableFuture<PatternSubscription> subscribe(
       SubjectPattern pattern, Start start, boolean progress, Outbound outbound) {
     return position(start)
@@ -117,7 +117,7 @@ public final class PatternDelivery {
   private CompletableFuture<PatternPosition> position(Start start) {
     if (start instanceof Start.FromPosition resumed) {
       PatternPosition position = decode(resumed.position());
-      // Another node may have learned of a split first. The shards know for certain.
+      // Another node may have learned of a split first. The shards are authoritative.
       return position.getShardsCount() <= shards.layout().count()
           ? completedFuture(position)
           : newest().thenApply(now -> withoutUndoneSplits(position, now.getShardsCount()));
@@ -140,7 +140,8 @@ public final class PatternDelivery {
             .build());
   }
 
-  /** Merges the shards that a restore has undone into their parents, at the earlier time. */
+  /**  Merges the positions of shards whose split was undone by a restore into their parents' positions, using the earlier time.
+ */
   private PatternPosition withoutUndoneSplits(PatternPosition position, int count) {
     PatternPosition.Builder merged = position.toBuilder();
     for (int child = position.getShardsCount() - 1; child >= count; child--) {
@@ -187,7 +188,7 @@ public final class PatternDelivery {
     try {
       position = DiscardUnknownFieldsParser.wrap(PatternPosition.parser()).parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
-      position = PatternPosition.getDefaultInstance(); // refused below
+      position = PatternPosition.getDefaultInstance(); // rejected below
     }
 
     if (position.getShardsCount() < shards.layout().first()
@@ -225,7 +226,8 @@ public final class PatternDelivery {
     return (isLocal ? localReads : slowReads).compose(here.tenantOf(pattern), delivery);
   }
 
-  /** Reads this node's replica if it serves, otherwise another one. */
+  /**  Reads this node's replica if it is serving, otherwise a remote replica.
+ */
   CompletableFuture<MatchResponse> read(MatchRequest request) {
     int shard = request.getShard();
     int turn = turns.get(shard);
@@ -309,7 +311,8 @@ public final class PatternDelivery {
     return subscriptions.values().size();
   }
 
-  /** Ends every subscription with {@code reason}, and every new one at once. */
+  /**  Ends all current subscriptions with {@code reason}, and ends future subscriptions immediately.
+ */
   public synchronized void endAll(BrokerException reason) {
     ended = reason;
     subscriptions.values().forEach(subscription -> subscription.end(reason));

@@ -26,10 +26,7 @@ import org.raftbroker.proto.peer.MatchedMessage;
 import org.raftbroker.proto.peer.PatternPosition;
 import org.raftbroker.proto.peer.ShardPosition;
 
-/**
- * One client's stream of a pattern: a position in each shard, and at most one read of each in
- * progress. What the transport does not accept is dropped and read again. Only touched on the
- * outbound's executor, unless stated otherwise.
+/**  One client's pattern subscription: a position in each shard, and at most one in-flight read per shard. Messages that the transport does not accept are dropped and read again. Confined to the outbound's executor, unless stated otherwise.
  */
 public final class PatternSubscription {
   private static final long PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -41,11 +38,12 @@ public final class PatternSubscription {
   private final boolean progress;
   private final PatternPosition.Builder position;
 
-  // Where a shard's scan continues, while that names a subject outside the pattern. The client may
-  // not see that name, so its position stays behind; no matching message is between the two.
+  // The actual scan position of each shard, while it refers to a subject outside the pattern. The
+  // client must not see that name, so the client-visible position lags; no matching message lies
+  // between the two.
   private final Map<Integer, ShardPosition> hidden = new HashMap<>();
 
-  // For the shards that have a backlog.
+  // The next read mode of each shard that has a backlog.
   private final Map<Integer, MatchMode> nextModes = new HashMap<>();
   private final BitSet idle = new BitSet();
   // The shards that were checked for a rollback. Once is enough, because a recovery ends all
@@ -71,7 +69,8 @@ public final class PatternSubscription {
     idle.set(0, from.getShardsCount());
   }
 
-  /** Begins or continues, because the transport accepts more now. */
+  /**  Starts or resumes sending once the transport is ready.
+ */
   public void onReady() {
     followSplits();
     if (!started) {
@@ -126,7 +125,7 @@ public final class PatternSubscription {
       if (range(range.number()).equals(range)) {
         result.run();
       } else {
-        idle.set(range.number()); // the new shard has begun where this read did
+        idle.set(range.number()); // the child shard started at this read's position
         onReady();
       }
     } catch (RuntimeException e) {
@@ -138,10 +137,8 @@ public final class PatternSubscription {
     end(BrokerException.of(failure, Reason.REPLICA_UNAVAILABLE));
   }
 
-  /**
-   * Begins each new shard at the position in its parent. That is not beyond the split, and both
-   * have the same journal up to there.
-   */
+  /**  Starts each child shard at its parent's position. That position is not past the split, and both shards have the same journal up to that point.
+ */
   private void followSplits() {
     Layout layout = patterns.shards.layout();
     for (int child = position.getShardsCount(); child < layout.count(); child++) {
@@ -264,7 +261,8 @@ public final class PatternSubscription {
     return !closed && outbound.isReady();
   }
 
-  /** Sends an ephemeral message, unless the transport is not ready. Any thread. */
+  /**  Sends an ephemeral message, unless the transport is not ready. Thread-safe.
+ */
   void broadcast(byte[] frame, Runnable done) {
     outbound
         .executor()
@@ -278,13 +276,15 @@ public final class PatternSubscription {
             });
   }
 
-  /** Ends the stream with an error. Any thread. */
+  /**  Ends the stream with an error. Thread-safe.
+ */
   void end(BrokerException reason) {
     cancel();
     outbound.executor().execute(() -> outbound.end(reason));
   }
 
-  /** Ends it without telling the client. Any thread. */
+  /**  Cancels the subscription without notifying the client. Thread-safe.
+ */
   public void cancel() {
     closed = true;
     patterns.remove(this);

@@ -14,10 +14,7 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**
- * One read of a pattern where the journal no longer reaches: the messages of a closed range of
- * time, subject by subject. The journal takes over at the end of the range. Blocks, also for the
- * archive.
+/**  One read for a pattern in a range that the journal no longer covers. It scans a closed time range subject by subject, after which the journal takes over. Blocks, including on archive reads.
  */
 final class ScanRead {
   private static final int PAGE = 256;
@@ -36,12 +33,13 @@ final class ScanRead {
     this.position = from.toBuilder();
   }
 
-  /** Returns the beginning of a scan from a time up to now. */
+  /**  Returns the start position of a scan from the given time to the present.
+ */
   static ShardPosition since(long timeMillis, ShardReader reader) {
     JournalPosition end = reader.journalEnd();
     ShardPosition.Builder scan = ShardPosition.newBuilder().setTimeMillis(timeMillis);
-    // The journal lacks a part of the current millisecond if it has just begun, or if a wrong clock
-    // has stopped the log's time.
+    // The journal lacks a part of the current millisecond if the journal was just created, or if a
+    // faulty clock has frozen the log time.
     boolean hasNow =
         reader.journal(JournalPosition.at(end.timeMillis()), subject -> false, 0) != null;
     return (hasNow
@@ -61,7 +59,7 @@ final class ScanRead {
   }
 
   MatchResponse messages() {
-    // Clients keep positions, so this one may name any subject.
+    // Positions are supplied by clients, so this position may name any subject.
     if (position.getNextId() > 0 && isWanted(Subject.accepted(position.getSubject()))) {
       read(Subject.accepted(position.getSubject()), position.getNextId());
     }
@@ -95,7 +93,7 @@ final class ScanRead {
           return;
         }
         answer.addMessages(Matches.matched(message, position.setNextId(message.id() + 1).build()));
-        // Small messages are mostly the two copies of their name.
+        // The size of a small message is dominated by the two copies of its subject name.
         left -= message.frame().length + 2 * subject.name().length();
       }
       id = run.knownHead() + 1;

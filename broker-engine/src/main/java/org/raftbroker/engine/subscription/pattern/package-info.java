@@ -1,6 +1,4 @@
-/**
- * Subscriptions of patterns. Each is a position in the journal of every shard, so it costs the same
- * with ten subjects as with a million, and a slow one costs no memory.
+/**  Pattern subscriptions. A subscription is a position in each shard's journal, so it costs the same for ten subjects as for a million, and a slow subscriber uses no extra memory.
  */
 @NullMarked
 package org.raftbroker.engine.subscription.pattern;

@@ -68,9 +68,7 @@ import org.raftbroker.time.ClockedScheduler;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
-/**
- * One dispatcher with a real store, and workers that speak its frames. It has room for about a
- * hundred subjects.
+/**  Tests one dispatcher with a real store and workers that use its frame protocol. Its memory budget fits about a hundred subjects.
  */
 @Tag("integration")
 final class DispatcherTest {
@@ -110,7 +108,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aSubjectMovesOnOnlyAfterItsSettlementIsCommitted() {
+  void subjectAdvancesOnlyAfterSettlementIsCommitted() {
     create(settings());
     leader.publish(Stream.of("a", "a", "b"));
     TestWorker worker = new TestWorker(9);
@@ -126,7 +124,8 @@ final class DispatcherTest {
     assertThat(names(worker.next())).containsExactly("a#2");
   }
 
-  /** Dead letters counted against no quota, so one message could be copied without limit. */
+  /**  Regression test: dead letters counted against no quota, so one message could be copied without limit.
+ */
   @Test
   void retriesAMessageWhoseDeadLetterExceedsTheQuota() {
     create(settings());
@@ -150,7 +149,8 @@ final class DispatcherTest {
     assertThat(leader.shard.reader().deadLetterBytes("a")).isZero();
   }
 
-  /** A publisher could set the header, and a resend kept its value. */
+  /**  Regression test: a publisher could set the header, and a resend kept its value.
+ */
   @Test
   void onlyTheBrokerSetsTheResendHeader() {
     create(settings());
@@ -172,7 +172,8 @@ final class DispatcherTest {
     }
   }
 
-  /** Each group had its own 16 MiB for messages in transit, so many groups exhausted the heap. */
+  /**  Regression test: each group had its own 16 MiB for messages in transit, so a large number of groups exhausted the heap.
+ */
   @Test
   void waitsWhileOtherGroupsOfItsTenantHoldThePayloadMemory() {
     create(settings());
@@ -189,7 +190,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aDeadLetterWaitsWhileTheDiskNeedsItsReserve() {
+  void defersDeadLetterWhileDiskIsNearlyFull() {
     create(settings());
     leader.publish(Stream.of("a"));
     TestWorker failing = new TestWorker(1);
@@ -207,7 +208,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aPoisonMessageIsDeadLetteredAfterExactlyItsAttemptsAndItsNeighboursLoseNone() {
+  void deadLettersPoisonMessageAfterMaxAttemptsWithoutChargingOtherMessages() {
     create(
         settings()
             .setMaxBatchSize(3)
@@ -247,7 +248,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aWorkerThatHangsGetsNothingMoreAndCannotSettleLate() {
+  void hungWorkerGetsNoMoreBatchesAndCannotSettleLate() {
     create(settings().setLeaseMillis(100).setMaxBatchSize(2));
     leader.publish(Stream.of("a", "a"));
     TestWorker hanging = new TestWorker(1);
@@ -265,7 +266,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aBatchIsSettledInItsOrder() {
+  void batchMustBeSettledInOrder() {
     create(settings().setMaxBatchSize(2));
     leader.publish(Stream.of("a", "a"));
     TestWorker worker = new TestWorker(1);
@@ -273,9 +274,10 @@ final class DispatcherTest {
     assertThat(worker.settle(worker.nextRun().get(1), ACK)).isEqualTo(SettleStatus.OUT_OF_ORDER);
   }
 
-  /** Subjects were searched by name, so the end of the alphabet starved behind a backlog. */
+  /**  Regression test: subjects were searched by name, so the end of the alphabet starved behind a backlog.
+ */
   @Test
-  void theOldestMessageGoesFirstAlsoBeyondMemoryAndAfterAnElection() {
+  void deliversOldestMessageFirstDespiteEvictionAndElections() {
     create(settings());
     List<String> subjects = IntStream.range(0, 900).mapToObj(i -> "s" + (999 - i % 300)).toList();
     for (String subject : subjects) {
@@ -292,7 +294,8 @@ final class DispatcherTest {
     assertThat(order).map(Lease::getSubject).isEqualTo(subjects);
   }
 
-  /** Fairness counted turns, so a tenant with slow jobs ended up with all handlers. */
+  /**  Regression test: fairness counted turns, so a tenant with slow jobs ended up with all handlers.
+ */
   @Test
   void theShareWithTheFewestBatchesGoesFirst() {
     create(settings().setFairnessDepth(1));
@@ -311,9 +314,10 @@ final class DispatcherTest {
     }
   }
 
-  /** A subject waited for the time of a message that no longer existed. */
+  /**  Regression test: a subject waited for the time of a message that no longer existed.
+ */
   @Test
-  void aPurgeOrAnExpiryEndsADelayOrARetryAndIsCounted() {
+  void purgeOrExpiryCancelsDelayOrRetryAndIsCounted() {
     create(settings().setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
     leader
         .shard
@@ -340,7 +344,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aStuckHandlerTakesThePlaceOfABatch() {
+  void stuckHandlerOccupiesABatchSlot() {
     create(settings());
     TestWorker worker = new TestWorker(2);
     worker.link.send(DispatchRequest.newBuilder().setStuckHandlers(1).build());
@@ -354,7 +358,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aResentLetterGetsAReservedIdOrItsOldPlaceInAStoppedSubject() {
+  void resentDeadLetterGetsReservedIdOrOriginalIdIfSubjectIsStopped() {
     create(settings());
     leader.publish(Stream.of("a", "a"));
     TestWorker worker = new TestWorker(1);
@@ -377,7 +381,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void neitherAJumpOfTheClockNorAPauseOfTheLeaderEndsALease() {
+  void leasesSurviveClockJumpsAndLeaderPauses() {
     create(settings());
     leader.publish(Stream.of("a"));
     TestWorker worker = new TestWorker(1);
@@ -406,7 +410,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aNewLeaderKeepsStatedLeasesAndRedeliversTheOthersLaterWithoutAnAttempt() {
+  void newLeaderKeepsReportedLeasesAndRedeliversOthersWithoutCountingAnAttempt() {
     create(settings().setMaxBatchSize(2));
     leader.publish(Stream.of("kept", "kept"));
     TestWorker returning = new TestWorker(1);
@@ -432,9 +436,8 @@ final class DispatcherTest {
     assertThat(idle.runs).isEmpty();
   }
 
-  /**
-   * A new leader skipped the purged message before its worker was back, and leased the next one.
-   */
+  /**  Regression test: a new leader skipped the purged message before its worker had reconnected, and leased the next message.
+ */
   @Test
   void aNewLeaderKeepsTheLeaseOfAPurgedMessage() {
     create(settings());
@@ -454,7 +457,8 @@ final class DispatcherTest {
     assertThat(returned.settle(purged, ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
-  /** A suspect keeps its attempt, so a new leader took the expired lease for the current one. */
+  /**  Regression test: a suspect keeps its attempt number, so a new leader mistook the expired lease for the current lease.
+ */
   @Test
   void onlyTheLastDurableLeaseOutlivesAnElection() {
     create(settings().setLeaseMillis(300));
@@ -473,7 +477,8 @@ final class DispatcherTest {
     assertThat(other.settle(current, ACK)).isEqualTo(SettleStatus.SETTLED);
   }
 
-  /** Clients attach again to release what they have not read, which made the suspect innocent. */
+  /**  Regression test: clients reattach to release unread messages, which cleared the suspicion.
+ */
   @Test
   void aMessageThatNoReceiverSettlesBecomesADeadLetter() {
     create(settings().setLeaseMillis(500).setMaxAttempts(1));
@@ -488,7 +493,8 @@ final class DispatcherTest {
     await().atMost(BOUND).until(() -> describe().getGroup().getDeadLetters() == 1);
   }
 
-  /** The late settlement started the cursor, so that the skipped messages returned. */
+  /**  Regression test: the late settlement started the cursor, so the skipped messages were delivered.
+ */
   @Test
   void aLeaseFromBeforeASeekOfAllSubjectsIsLost() {
     create(settings());
@@ -514,7 +520,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aLeaderWithoutAMajorityStopsLeasingBeforeAnotherCanBegin() {
+  void leaderWithoutQuorumStopsLeasingBeforeNewLeaderStarts() {
     create(settings());
     TestWorker worker = new TestWorker(1);
     worker.awaitIdle(Idle.NOTHING_NEW);
@@ -528,7 +534,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aWorkerThatReturnsKeepsWhatItHasAndAnOlderStreamCannotTakeItBack() {
+  void reconnectedWorkerKeepsItsLeasesAndFencesItsOlderStream() {
     create(settings());
     leader.publish(Stream.of("arrived", "lost"));
     TestWorker before = new TestWorker(2);
@@ -547,7 +553,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void moreSubjectsThanFitIntoMemoryStayInOrder() {
+  void preservesOrderWhenSubjectsExceedMemoryBudget() {
     create(settings());
     leader.publish(IntStream.range(0, 3 * 500).mapToObj(i -> "s" + i % 500));
     assertThat(describe().getGroup().getBacklog()).isEqualTo(1_500);
@@ -582,7 +588,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void moreDelayedSubjectsThanFitIntoMemoryArriveWhenTheyAreDue() {
+  void deliversDelayedSubjectsOnTimeWhenTheyExceedMemoryBudget() {
     create(settings());
     leader
         .shard
@@ -605,7 +611,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void inAnUnorderedGroupAFailingMessageTakesOnePlaceAndTooManyStopTheSubject() {
+  void unorderedGroupUsesOneSlotPerFailingMessageAndStopsSubjectAtLimit() {
     create(settings().setUnordered(true).setRetryMinMillis(3_600_000).setRetryMaxMillis(3_600_000));
     leader.publish(Stream.generate(() -> "a").limit(3_100));
     TestWorker worker = new TestWorker(50);
@@ -621,11 +627,10 @@ final class DispatcherTest {
     assertThat(describe().getGroup().getBacklog()).isZero();
   }
 
-  /**
-   * A subject counted as 512 bytes, whatever its cursor had, so failures filled the leader's heap.
-   */
+  /**  Regression test: a subject counted as 512 bytes regardless of its cursor size, so failures filled the leader's heap.
+ */
   @Test
-  void onlyAFewSubjectsWithManyFailuresAreInMemory() {
+  void limitsInMemorySubjectsWithManyFailures() {
     create(settings().setUnordered(true));
     for (int i = 0; i < 8; i++) {
       publishAndFail(new Subject("s" + i), 1_000, 2);
@@ -656,7 +661,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void messagesArriveFromBehindMoreDelayedOnesThanFitIntoMemory() {
+  void deliversDueMessagesBehindDelayedMessagesThatExceedMemoryBudget() {
     create(settings().setUnordered(true));
     for (int i = 0; i < 10; i++) {
       leader.shard.publish(Collections.nCopies(1_000, message("s" + i, 0, 3_600_000))).join();
@@ -668,9 +673,10 @@ final class DispatcherTest {
     worker.awaitIdle(Idle.WAITING);
   }
 
-  /** Closed workers left the line only at its head, which does not move in an idle group. */
+  /**  Regression test: closed workers were removed only from the head of the wait list, which does not advance in an idle group.
+ */
   @Test
-  void closedWorkersAndTheirCallsAreForgottenWithoutTraffic() {
+  void releasesClosedWorkersAndTheirCallsInAnIdleGroup() {
     create(settings());
     leader.publish(Stream.of("a"));
     var call = new WeakReference<>(visit(TestWorker::next));
@@ -695,9 +701,10 @@ final class DispatcherTest {
     return worker;
   }
 
-  /** Each worker was sent a large message at once, so fifty of them filled the leader's memory. */
+  /**  Regression test: each worker was sent a large message at once, so fifty of them filled the leader's memory.
+ */
   @Test
-  void largeMessagesForManyWorkersLeaveInSteps() {
+  void throttlesLargeMessagesSentToManyWorkers() {
     create(settings());
     ByteString large = ByteString.copyFrom(new byte[4 << 20]);
     List<TestWorker> workers = Stream.generate(() -> new TestWorker(1)).limit(6).toList();
@@ -715,7 +722,8 @@ final class DispatcherTest {
     await().atMost(BOUND).until(() -> describe().getInFlight() >= 4);
     assertThat(describe().getInFlight()).isEqualTo(4);
     frozenNanos.set(0);
-    // Any worker with room may get the rest, also one that has just settled a message.
+    // Any worker with free capacity may get the rest, including a worker that has just settled a
+    // message.
     await()
         .atMost(BOUND)
         .until(
@@ -727,9 +735,10 @@ final class DispatcherTest {
             });
   }
 
-  /** A resend weighed 50 bytes, so one log entry could publish any number of large letters. */
+  /**  Regression test: a resend counted as 50 bytes, so one log entry could publish any number of large dead letters.
+ */
   @Test
-  void largeDeadLettersAreResentInEntriesOfTheirOwn() {
+  void resendsLargeDeadLettersInSeparateEntries() {
     create(settings());
     NewMessage large =
         new NewMessage(new Subject("a"), ByteString.copyFrom(new byte[1 << 20]), 0, Map.of(), null);
@@ -766,7 +775,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void reservedExpiredAndPurgedIdsArePassed() {
+  void skipsReservedExpiredAndPurgedIds() {
     create(settings().setMaxBatchSize(9));
     Subject subject = new Subject("a");
     leader.publish(Stream.of("a", "a"));
@@ -797,7 +806,8 @@ final class DispatcherTest {
     assertThat(worker.finish(10)).map(Lease::getId).startsWith(31L).endsWith(40L).isSorted();
   }
 
-  /** Each settlement of a lone handler was a log entry, although other subjects waited for it. */
+  /**  Regression test: each settlement of a single handler got its own log entry, even though other subjects were waiting.
+ */
   @Test
   void settlementsShareLogEntriesWhileOtherSubjectsWait() {
     create(settings());
@@ -817,7 +827,7 @@ final class DispatcherTest {
   }
 
   @Test
-  void aDeadLetterStopsALedgerUntilItIsDroppedAndASeekTakesLeasesAway() {
+  void deadLetterStopsSubjectUntilDroppedAndSeekRevokesLeases() {
     create(settings().setStopOnDeadLetter(true));
     leader.publish(Stream.of("a", "a"));
     TestWorker worker = new TestWorker(2);
@@ -968,7 +978,8 @@ final class DispatcherTest {
                       .isEmpty());
     }
 
-    /** Returns what arrives until the leader has answered two more pings. */
+    /**  Returns the leases that arrive until the leader has responded to two more pings.
+ */
     List<Lease> nextUntilIdle() {
       idle.clear();
       await().atMost(BOUND).until(() -> idle.size() > 2);
@@ -1032,7 +1043,8 @@ final class DispatcherTest {
       return verdict();
     }
 
-    /** Settles so many messages as done, and returns them in the order of their arrival. */
+    /**  Acknowledges the given number of messages, and returns them in arrival order.
+ */
     List<Lease> finish(int messages) {
       List<Lease> order = new ArrayList<>();
       while (order.size() < messages) {
@@ -1045,7 +1057,8 @@ final class DispatcherTest {
       return order;
     }
 
-    /** Waits for a new status with this reason, and requires that no run has arrived. */
+    /**  Waits for a new status with this reason, and asserts that no batch has arrived.
+ */
     void awaitIdle(Idle reason) {
       idle.clear();
       await()

@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 final class MemoryBudgetTest {
   private static final long HEAP = 28 << 20;
 
-  /** Each group had a minimum of its own, and many groups together took everything. */
+  /**  Regression test: each group had its own minimum, so many groups together used up the whole budget.
+ */
   @Test
   void aTenantWithManyGroupsLeavesRoomForOthers() {
     MemoryBudget budget = new MemoryBudget(HEAP, 64 << 10);

@@ -68,7 +68,7 @@ final class MatchesTest {
   }
 
   @Test
-  void anArrivalIgnoresOtherSubjectsAndSkipsTheirEntries() {
+  void waitingReadSkipsEntriesOfOtherSubjects() {
     JournalWaiters waiters = new JournalWaiters();
     leader.listen(
         changes -> waiters.applied(changes.messages(), leader.shard.reader()::journalEnd));
@@ -85,7 +85,7 @@ final class MatchesTest {
   }
 
   @Test
-  void aPositionThatTheJournalHasDroppedMissesNothingWhereverTheScanBreaks() {
+  void resumingBeforeJournalStartMissesNoMessagesWhereverScanIsInterrupted() {
     leader.publish(Stream.of("orders.0"));
     leader.moveClock(Duration.ofSeconds(1));
     leader.publish(Stream.of("orders.1"));
@@ -99,7 +99,7 @@ final class MatchesTest {
     leader.publish(Stream.of("orders.0", "orders.99", "orders.-"));
     names.addAll(readUpTo(3_004 - names.size(), 97));
 
-    // orders.1#1 comes again, because it has the millisecond of the position.
+    // orders.1#1 is redelivered, because its timestamp equals the position's.
     assertThat(names)
         .hasSize(3_004)
         .doesNotHaveDuplicates()
@@ -110,12 +110,10 @@ final class MatchesTest {
         .isEqualTo(IntStream.rangeClosed(2, 1_502).mapToObj(id -> "orders.0#" + id).toList());
   }
 
-  /**
-   * After a scan, the position was in the next millisecond, which a wrong clock had put an hour
-   * away.
-   */
+  /**  Regression test: after a scan, the position was in the next millisecond, which a wrong clock had put an hour away.
+ */
   @Test
-  void aScanMissesNothingWhileTheTimeOfTheLogStandsStill() {
+  void scanMissesNoMessagesWhileLogTimeIsFrozen() {
     leader.moveClock(Duration.ofHours(1));
     leader.publish(Stream.of("orders.a"));
     leader.moveClock(Duration.ofHours(-1));
@@ -129,7 +127,7 @@ final class MatchesTest {
   }
 
   @Test
-  void aPositionInTheFutureSkipsEarlierMessagesAlsoWhenItIsResumed() {
+  void futurePositionSkipsEarlierMessagesEvenAfterResume() {
     long startMillis = leader.millis() + Duration.ofHours(1).toMillis();
     position = Matches.toProto(JournalPosition.at(startMillis));
     CompletableFuture<MatchResponse> early = read("orders.>");
@@ -146,7 +144,8 @@ final class MatchesTest {
         .containsExactly("orders.a#3");
   }
 
-  /** Each purged run read the subject's next message instead, so one page held it 256 times. */
+  /**  Regression test: each purged run read the subject's next message instead, so one page held it 256 times.
+ */
   @Test
   void purgedRunsDoNotEachReadTheLargeMessageAfterThem() {
     Subject subject = new Subject("orders.a");
@@ -193,7 +192,8 @@ final class MatchesTest {
     }
   }
 
-  /** Reads at least so many messages, and resumes after each few as if the stream had broken. */
+  /**  Reads at least this many messages, and resumes after every few messages as if the stream had broken.
+ */
   private List<String> readUpTo(int messages, int atOnce) {
     List<String> names = new ArrayList<>();
     await()

@@ -35,14 +35,15 @@ import org.raftbroker.time.Scheduler;
 
 @NullMarked
 final class PatternSubscriptionTest {
-  /** A scan's position named the subject that it had reached, even outside the pattern. */
+  /**  Regression test: a scan's position named the subject that it had reached, even outside the pattern.
+ */
   @Test
   void positionsNameOnlyMatchingSubjects(@TempDir Path directory) {
     try (LeaderOfOne leader = new LeaderOfOne(directory, 1 << 20);
         Matches matches = new Matches(leader.shards, leader.timer)) {
       leader.publish(IntStream.range(0, 1_000).mapToObj(i -> "payroll." + i));
       leader.publish(Stream.of("a.public", "z.public"));
-      AtomicLong nanos = new AtomicLong(); // runs so fast that each page sends a progress frame
+      AtomicLong nanos = new AtomicLong(); // a clock so fast that each page sends a progress frame
       Scheduler fast = new ClockedScheduler(leader.timer, () -> nanos.addAndGet(3_000_000_000L));
       Client client = new Client(leader.timer, new CopyOnWriteArrayList<>());
       PatternPosition scan =
