@@ -5,11 +5,8 @@ import java.util.List;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
-/**
- * One read of evicted messages: which IDs to request from the archive, and which of them the
- * response must contain.
- *
- * @param expected what the log knows about these IDs; empty if the archive need not be read
+/**  One read of evicted messages: which IDs to request from the archive, and which of them the response must contain.
+ * @param expected the evicted ranges that cover these IDs; empty if the archive need not be read
  */
 public record ArchiveQuery(Subject subject, long fromId, long toId, List<EvictedRange> expected) {
   private static final int MAX_RANGES = 256;
@@ -18,18 +15,17 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
     expected = List.copyOf(expected);
   }
 
-  /**
-   * Plans a read from an ID that is evicted. No message is between that ID and the query's first
-   * one. May touch the disk.
-   */
+  /**  Plans a read that starts at an evicted ID. There is no message between that ID and the query's first ID. May access the disk.
+ */
   public static ArchiveQuery from(
       ShardReader reader, Subject subject, long fromId, long nowMillis) {
-    // The state first: the ranges are complete for it, even if an entry is applied in between.
+    // Read the state first: the ranges are complete for it, even if an entry is applied in between.
     SubjectState state = reader.subject(subject);
     if (state == null || fromId > state.evictedId()) {
       return new ArchiveQuery(subject, fromId, fromId, List.of());
     }
-    // No query reaches into a gap, where the archive may have messages that a recovery has undone.
+    // A query never extends into a gap, where the archive may have messages that a recovery has
+    // rolled back.
     SubjectState.Gap gap = state.nextGap(fromId).orElse(null);
     if (gap != null && gap.fromId() <= fromId) {
       long endId = state.isUnchecked(fromId) ? state.uncheckedToId() : state.evictedId();
@@ -67,7 +63,8 @@ public record ArchiveQuery(Subject subject, long fromId, long toId, List<Evicted
         expected);
   }
 
-  /** Returns this query without the IDs after the given one. */
+  /**  Returns this query truncated at the given ID.
+ */
   public ArchiveQuery upTo(long lastId) {
     return new ArchiveQuery(
         subject, fromId, Math.min(toId, lastId), fromId > lastId ? List.of() : expected);

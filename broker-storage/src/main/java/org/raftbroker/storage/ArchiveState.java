@@ -3,14 +3,11 @@ package org.raftbroker.storage;
 import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.retention.Retention;
 
-/**
- * How far a shard is archived. Without an archive it stays {@link #NONE}.
- *
- * @param open whether ids may be given out; before that, the catalog may have ids that this log
- *     does not know yet
+/**  A shard's archiving progress. Without an archive it stays {@link #NONE}.
+ * @param open whether IDs may be assigned; before that, the catalog may have IDs that this log does not know yet
  * @param archivedIndex log index up to which everything is archived; -1 if nothing is
  * @param backlogMessages messages in the store that are not archived yet
- * @param backlogIds ids that are not archived yet, including reserved ones
+ * @param backlogIds IDs that are not archived yet, including reserved ones
  * @param backlogBytes the size of those messages' frames
  * @param wasEmbedded whether the archive was enabled after the shard had run without one
  */
@@ -25,17 +22,12 @@ public record ArchiveState(
 
   public static final ArchiveState NONE = new ArchiveState(Incarnation.NONE, false);
 
-  /**
-   * Most ids of a shard that may be given out and not archived yet. Every replica must refuse the
-   * same reservations, so this must not differ.
-   */
+  /**  Maximum number of assigned but unarchived IDs per shard. Must be identical on all replicas, so that they reject the same reservations.
+ */
   public static final long MAX_BACKLOG_IDS = 50_000_000;
 
-  /**
-   * How many IDs of each subject release 1.1 skipped in a recovery from the archive, so that no id
-   * is given twice. Twice the limit: publishes that are in progress when it is reached still get
-   * ids.
-   */
+  /**  The number of IDs per subject that release 1.1 skipped in a recovery from the archive, to avoid reusing IDs. It is twice the limit, because publishes that are in flight when the limit is reached still get IDs.
+ */
   public static final long SKIPPED_IDS = 2 * MAX_BACKLOG_IDS;
 
   /** Begins an incarnation, with nothing in the backlog. */

@@ -11,16 +11,14 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.log.LogDeadLetter;
 
-/**
- * What one log entry changes in groups. In the maps, empty values are rows to delete.
- *
+/**  One log entry's changes to groups. In the maps, empty values are rows to delete.
  * @param reasons why the last attempt of an unsettled message failed
  * @param deletedReasons deleted before {@code reasons} are written
  * @param resent in the order in which they must be written
  * @param workers the generation of each worker that may hold leases
  * @param endedEpochs epochs whose rows are deleted, including those that this entry changed
- * @param endedGroups ids of groups whose dead letters are deleted, including those of this entry
- * @param wakeups are not stored, but tell the leader where to look
+ * @param endedGroups IDs of groups whose dead letters are deleted, including those of this entry
+ * @param wakeups notifications for the leader, which are not stored
  */
 public record GroupChanges(
     Map<String, Optional<Group>> groups,
@@ -50,7 +48,8 @@ public record GroupChanges(
 
   public record WorkerKey(long epoch, long session) {}
 
-  /** Stores a resent dead letter; without a message, deletes those in a range of ids. */
+  /**  Stores a resent dead letter or, if the message is null, deletes the resent dead letters in an ID range.
+ */
   public record Resent(CursorKey key, long fromId, long toId, @Nullable StoredMessage message) {}
 
   /**

@@ -2,11 +2,7 @@ package org.raftbroker.storage;
 
 import java.util.Comparator;
 
-/**
- * A place between two messages in the order in which a shard published them; the same on every
- * replica. Time comes first, so that a position also has a meaning after the journal has dropped
- * it.
- *
+/**  A position between two messages in a shard's publish order; the same on every replica. Time comes first, so that a position remains meaningful after the journal has dropped it.
  * @param timeMillis log time of the entry
  * @param offset how many messages of the entry are before it
  */
@@ -22,12 +18,14 @@ public record JournalPosition(long timeMillis, long logIndex, int offset)
     return new JournalPosition(timeMillis, 0, 0);
   }
 
-  /** Returns the position after more messages of the same entry. */
+  /**  Returns this position advanced by the given number of messages within the same entry.
+ */
   public JournalPosition plus(long messages) {
     return new JournalPosition(timeMillis, logIndex, offset + (int) messages);
   }
 
-  /** Returns the later one of two positions. */
+  /**  Returns the later of two positions.
+ */
   public JournalPosition atLeast(JournalPosition other) {
     return compareTo(other) >= 0 ? this : other;
   }

@@ -9,17 +9,14 @@ import org.raftbroker.retention.Retention;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 
-/**
- * What a retention policy does to a subject now, apart from its limits in messages and bytes. The
- * leader uses it to find subjects, and every replica decides again when it applies the entry. So a
- * seek or a new group that comes in between loses nothing.
- *
- * @param upToId the messages up to this id are removed; below the first id if there are none
+/**  The current effect of a retention policy on a subject, excluding message and byte limits. The leader uses it to find subjects, and every replica recomputes it when it applies the entry. A concurrent seek or new group therefore loses no messages.
+ * @param upToId the messages up to this ID are removed; below the first ID if there are none
  * @param forgets whether the subject's rows are deleted
  */
 public record RetentionPlan(long upToId, boolean forgets) {
 
-  /** Decides from the given values alone. May touch the disk. */
+  /**  Computes the plan from the arguments only. May access the disk.
+ */
   public static RetentionPlan of(
       KnownSubject known,
       RetentionPolicy policy,
@@ -33,7 +30,7 @@ public record RetentionPlan(long upToId, boolean forgets) {
         archive.open()
             ? state.firstId() > state.lastId() && state.isArchivedBy(archive)
             : state.stored().messages() == 0 && !state.isRemovalDue();
-    // A recovery from the archive loses the newest floors, and must still begin above all new ids.
+    // A recovery from the archive loses the newest floors, and must still begin above all new IDs.
     boolean isLow =
         !archive.open()
             || state.highestUsedId(known.subject(), retention)
@@ -65,10 +62,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
         false);
   }
 
-  /**
-   * Returns whether some messages of a subject may be older than its policy, and so do not expire
-   * by themselves. A subject with only one time of publication is removed as a whole.
-   */
+  /**  Returns whether some messages of a subject may be older than its policy, and so do not expire by themselves. A subject whose messages all have the same publish time is removed as a whole.
+ */
   public static boolean mayOutliveMaxAge(
       SubjectState state, RetentionPolicy policy, Retention retention) {
     return policy.limits().maxAgeSeconds() > 0
@@ -81,7 +76,8 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return limitSeconds > 0 && millis >= TimeUnit.SECONDS.toMillis(limitSeconds);
   }
 
-  /** Returns whether a group has a stop or a resent dead letter in a subject without messages. */
+  /**  Returns whether a group is stopped at, or has a resent dead letter in, a subject without messages.
+ */
   private static boolean isNeeded(Subject subject, SubjectState state, GroupView groups) {
     for (Group group : groups.groupsOf(subject)) {
       Cursor cursor = groups.cursor(group, subject);
@@ -95,11 +91,12 @@ public record RetentionPlan(long upToId, boolean forgets) {
     return false;
   }
 
-  /** Returns up to which id all groups have settled a subject; its head if it has no group. */
+  /**  Returns the ID up to which all groups have settled a subject, or its head if no group matches it.
+ */
   public static long settledId(Subject subject, SubjectState state, GroupView groups) {
     long settledId = state.lastId();
     for (Group group : groups.groupsOf(subject)) {
-      // Until its search is over, a group may have work that its index lacks.
+      // Until its scan completes, a group may have work that is missing from its index.
       if (group.progress().isSearching() || groups.pending(group, subject) != null) {
         settledId = Math.min(settledId, groups.cursor(group, subject).firstId() - 1);
       }

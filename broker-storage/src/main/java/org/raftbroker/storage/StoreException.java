@@ -1,8 +1,6 @@
 package org.raftbroker.storage;
 
-/**
- * The store failed: the disk failed or is full, or a checksum does not match. The shard stops; the
- * files stay as they are.
+/**  Indicates a store failure: the disk failed or is full, or a checksum does not match. The shard stops; the files are left untouched.
  */
 public final class StoreException extends RuntimeException {
   private static final long serialVersionUID = 1L;

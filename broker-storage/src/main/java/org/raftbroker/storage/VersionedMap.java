@@ -2,11 +2,8 @@ package org.raftbroker.storage;
 
 import java.nio.ByteBuffer;
 
-/**
- * The cluster map as a shard stores it: a value that is replaced as a whole, and only by a caller
- * that knows the previous version. Stores do not interpret its content.
- *
- * @param version 0 before the first
+/**  The cluster map as a shard stores it: a value that is replaced as a whole, and only by a caller that knows the previous version. Stores do not interpret its content.
+ * @param version 0 if no map has been stored
  * @param content must not be changed
  */
 public record VersionedMap(long version, ByteBuffer content) {

@@ -12,7 +12,7 @@ final class OutcomeTest {
   private static final Outcome FOUR = new Outcome(new long[] {7, 8, 3, 9}, new int[] {0, 2});
 
   @Test
-  void aSliceKeepsIdsAndCountsReusedKeysFromItsOwnStart() {
+  void sliceKeepsIdsAndRebasesReusedKeyPositions() {
     assertThat(FOUR.slice(1, 2)).isEqualTo(new Outcome(new long[] {8, 3}, new int[] {1}));
     assertThat(FOUR.slice(3, 1)).isEqualTo(new Outcome(new long[] {9}, new int[0]));
     assertThat(FOUR.slice(0, 4)).isSameAs(FOUR);
@@ -20,7 +20,7 @@ final class OutcomeTest {
   }
 
   @Test
-  void reusedPositionsAreToldOneByOne() {
+  void reportsKeyReusePerPosition() {
     assertThat(FOUR.isKeyReused(0)).isTrue();
     assertThat(FOUR.isKeyReused(1)).isFalse();
     assertThat(FOUR.isKeyReused(2)).isTrue();
@@ -30,7 +30,7 @@ final class OutcomeTest {
   }
 
   @Test
-  void whateverIsCutIntoPiecesJoinsToTheSame() {
+  void joiningSlicesRestoresOriginalOutcome() {
     RandomMessages.forEachSeed(
         500,
         random -> {

@@ -17,17 +17,17 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Objects as files below a directory, which may also contain files of other programs. What it
- * creates is private to its owner.
+/**  Stores objects as files under a directory, which may also contain unrelated files. Created files are accessible only to their owner.
  */
 record DirectoryStore(Path root) implements ObjectStore {
-  /** Has the files that are being written. */
+  /**  The directory for files that are being written.
+ */
   private static final String DRAFTS = "tmp";
 
   private static final String DRAFT_PREFIX = "raftbroker-draft-";
 
-  /** An older draft belongs to a process that was killed. */
+  /**  An older temporary file was left by a process that was killed.
+ */
   private static final Duration DRAFT_AGE = Duration.ofHours(1);
 
   @Override
@@ -56,7 +56,8 @@ record DirectoryStore(Path root) implements ObjectStore {
     }
   }
 
-  /** Creates a directory whose name survives a power failure. */
+  /**  Creates a directory durably.
+ */
   private static Path created(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
       Path parent = created(parent(directory));
@@ -103,12 +104,12 @@ record DirectoryStore(Path root) implements ObjectStore {
     Path file = root.resolve(name);
     Files.deleteIfExists(file);
     try {
-      // Only the folder of one backup's log: a top-level folder may have existed before.
+      // Remove only a backup's log folder: a top-level folder may have existed before.
       if (Path.of(name).getNameCount() > 2) {
         Files.deleteIfExists(parent(file));
       }
     } catch (DirectoryNotEmptyException stillUsed) {
-      // The folder goes with its last object.
+      // The folder is removed with its last object.
     }
   }
 

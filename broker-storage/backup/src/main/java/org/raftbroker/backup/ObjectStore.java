@@ -6,12 +6,15 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** Named objects that never change. Names have parts, separated by slashes. Any thread; blocks. */
+/**  A store of immutable objects with slash-separated names. Thread-safe; blocks.
+ */
 interface ObjectStore extends AutoCloseable {
-  /** Stores an object durably. It appears complete, or not at all. */
+  /**  Stores an object durably and atomically.
+ */
   void put(String name, byte[] content) throws IOException;
 
-  /** Returns an object; null if it does not exist. */
+  /**  Returns an object, or null if it does not exist.
+ */
   byte @Nullable [] get(String name) throws IOException;
 
   /**
@@ -20,7 +23,8 @@ interface ObjectStore extends AutoCloseable {
    */
   SortedMap<String, Long> sizes(String folder) throws IOException;
 
-  /** Returns the names of {@link #sizes}. */
+  /**  Returns the names listed by {@link #sizes}.
+ */
   default SortedSet<String> list(String folder) throws IOException {
     return new TreeSet<>(sizes(folder).keySet());
   }

@@ -31,14 +31,14 @@ import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.StoredFile;
 
 /**
- * The backups of one cluster. Objects never change, and a backup exists once its manifest does, so
- * an interrupted backup harms no other. Each object ends with the SHA-256 of its name and content.
- * Any thread; every method blocks.
+ * The backups of one cluster. Objects are immutable, and a backup exists once its manifest does, so
+ * an interrupted backup does not affect other backups. Each object ends with the SHA-256 of its name and content.
+ * Thread-safe; every method blocks.
  *
  * <pre>
  * backups/TIME            the manifest of a backup
- * unfinished/TIME         that of a backup which is being written; protects its files
- * files/TAG.N             part N of a file of a checkpoint; backups share them
+ * unfinished/TIME         the manifest of a running backup; protects its files
+ * files/TAG.N             part N of a checkpoint file; shared between backups
  * logs/TIME/NUMBER-UNTIL  a segment of a backup's log
  * recoveries/TIME-TOTAL   a recovery from these backups, and its total of skipped IDs
  * damaged/TAG.N           a part that failed verification; the next backup writes it again
@@ -59,7 +59,8 @@ public final class Repository implements AutoCloseable {
 
   private static final String RECOVERIES = "recoveries/";
 
-  /** Sorts like the time, and has no colon, which some file systems refuse. */
+  /**  Sorts chronologically, and has no colon, which some file systems reject.
+ */
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSSX").withZone(ZoneOffset.UTC);
 
@@ -72,7 +73,8 @@ public final class Repository implements AutoCloseable {
   private final String location;
   private final ReaderLeases leases;
 
-  /** A range of a file's bytes that is one object. */
+  /**  A byte range of a file that is stored as one object.
+ */
   public record Part(String name, long offset, int bytes) {
     public static List<Part> of(StoredFile file) {
       List<Part> parts = new ArrayList<>();
@@ -107,7 +109,8 @@ public final class Repository implements AutoCloseable {
     return timesIn(BACKUPS);
   }
 
-  /** Returns the same as {@link #times}, but fails if there are none. */
+  /**  Like {@link #times}, but fails if there are none.
+ */
   public NavigableSet<Instant> requireTimes() throws IOException {
     NavigableSet<Instant> times = times();
     if (times.isEmpty()) {
@@ -137,7 +140,8 @@ public final class Repository implements AutoCloseable {
     return new Backup(time, manifest, log(time));
   }
 
-  /** A tag becomes a path, so a hostile node or manifest could otherwise leave the target. */
+  /**  A tag becomes a path, so a hostile node or manifest could otherwise escape the target directory.
+ */
   private static void requireHexadecimalTags(Manifest manifest) throws BackupException {
     for (StoredFile file : Backup.files(manifest)) {
       if (!file.getTag().matches("[0-9a-f]{1,64}")) {
@@ -159,13 +163,10 @@ public final class Repository implements AutoCloseable {
     return log;
   }
 
-  /**
-   * Returns how to restore the cluster as it was at a moment.
-   *
-   * @param moment null for the latest that any backup has. That need not be the newest backup,
-   *     because an older one may still follow the log
-   * @throws BackupException if no backup has the moment; it names the nearest ones that exist
-   */
+  /**  Returns the restore point for a point in time.
+ * @param moment null for the latest restorable time. That is not necessarily in the newest backup, because an older backup may still be tailing the log
+ * @throws BackupException if no backup covers the time; the message lists the nearest restorable times
+ */
   public RestorePoint point(@Nullable Instant moment) throws IOException {
     NavigableSet<Instant> times = requireTimes();
     RestorePoint furthest = null;
@@ -190,12 +191,14 @@ public final class Repository implements AutoCloseable {
         "no backup in %s has %s; the nearest is %s".formatted(location, moment, nearest));
   }
 
-  /** Records a recovery, so that another one from the same backup does not reuse its IDs. */
+  /**  Records a recovery, so that another recovery from the same backup does not reuse its IDs.
+ */
   public void recordRecovery(Instant time, long skippedIds) throws IOException {
     put(RECOVERIES + TIME.format(time) + "-" + skippedIds, ByteString.EMPTY);
   }
 
-  /** Returns the highest total of skipped IDs among the recoveries since a time; 0 if none. */
+  /**  Returns the highest total of skipped IDs among the recoveries since a time, or 0 if none.
+ */
   public long skippedIdsSince(Instant time) throws IOException {
     return store.list(RECOVERIES).stream()
         .filter(
@@ -206,7 +209,8 @@ public final class Repository implements AutoCloseable {
         .orElse(0);
   }
 
-  /** Begins a backup, and returns the names of the parts that need not be put again. */
+  /**  Begins a backup, and returns the names of the parts that need not be uploaded again.
+ */
   public Set<String> begin(Instant time, Manifest manifest) throws IOException {
     requireHexadecimalTags(manifest);
     requireNotSuperseded(manifest.getClusterId());
@@ -259,12 +263,14 @@ public final class Repository implements AutoCloseable {
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  /** Keeps later backups from sharing a part. */
+  /**  Marks a part as corrupt, so that later backups do not reuse it.
+ */
   void markDamaged(Part part) throws IOException {
     put(DAMAGED + part.name, ByteString.EMPTY);
   }
 
-  /** Removes the marks of parts that were written again or pruned. */
+  /**  Removes the corruption markers of parts that were written again or pruned.
+ */
   private void clearDamageMarks() throws IOException {
     for (String part : store.list(DAMAGED)) {
       if (intact(DAMAGED + part) != null
@@ -276,7 +282,7 @@ public final class Repository implements AutoCloseable {
 
   /** Returns the times of the backups that have a log, but have lost their manifest. */
   public NavigableSet<Instant> timesWithoutManifest() throws IOException {
-    // In the order in which a backup is written, so that one in progress is not reported.
+    // List in the order in which a backup is written, so that a running backup is not reported.
     NavigableSet<Instant> candidates = timesIn(LOGS);
     candidates.removeAll(timesIn(UNFINISHED));
     candidates.removeAll(times());
@@ -294,7 +300,8 @@ public final class Repository implements AutoCloseable {
     return leases;
   }
 
-  /** Makes a backup visible, after its parts and the first segments of its log were put. */
+  /**  Makes a backup visible, after its parts and the first segments of its log have been uploaded.
+ */
   public void finish(Instant time, Manifest manifest) throws IOException {
     if (!timesIn(UNFINISHED).contains(time)
         || !completeParts(manifest).equals(partNames(manifest))) {
@@ -306,9 +313,10 @@ public final class Repository implements AutoCloseable {
     store.delete(UNFINISHED + TIME.format(time));
   }
 
-  /** Gives up a backup that was begun. Its parts stay until {@link #prune}. */
+  /**  Abandons an unfinished backup. Its parts stay until {@link #prune}.
+ */
   public void abandon(Instant time) throws IOException {
-    if (!times().contains(time)) { // its writer may have failed after the last step that counts
+    if (!times().contains(time)) { // the writer may have failed after finishing the backup
       deleteLog(time);
     }
     store.delete(UNFINISHED + TIME.format(time));
@@ -347,18 +355,14 @@ public final class Repository implements AutoCloseable {
     return prune((latest.isBefore(now) ? latest : now).minus(keep));
   }
 
-  /**
-   * Deletes the backups that restore no moment from {@code earliest} on, except the newest, and the
-   * files that no other backup has. Writes nothing, so it works on a full disk. Deletes nothing
-   * while a reader holds a lease.
-   *
-   * @return the times of the deleted backups
-   */
+  /**  Deletes the backups that cannot restore to {@code earliest} or later, except the newest, and the files that no other backup references. Writes nothing, so it works on a full disk. Deletes nothing while a reader holds a lease.
+ * @return the times of the deleted backups
+ */
   public List<Instant> prune(Instant earliest) throws IOException {
     if (leases.isAnyHeld()) {
       return List.of();
     }
-    // In the order in which a backup is written, so that one in progress keeps its files.
+    // List in the order in which a backup is written, so that a running backup keeps its files.
     Set<String> unused = store.list(FILES);
     NavigableSet<Instant> unfinished = timesIn(UNFINISHED);
     NavigableSet<Instant> finished = requireTimes();
@@ -392,7 +396,7 @@ public final class Repository implements AutoCloseable {
       store.delete(BACKUPS + TIME.format(time));
     }
     for (String part : unused) {
-      // The target may have files of others. A part is ours if a manifest or its checksum proves
+      // The target may contain unrelated files. A part is ours if a manifest or its checksum proves
       // it.
       if (released.contains(part) || (part.matches(PART_SHAPE) && intact(FILES + part) != null)) {
         store.delete(FILES + part);
@@ -406,7 +410,8 @@ public final class Repository implements AutoCloseable {
     return content == null ? Set.of() : partNames(Manifest.parseFrom(content));
   }
 
-  /** Returns an object's content; null if it is missing, or its checksum does not match. */
+  /**  Returns an object's content, or null if it is missing, or its checksum does not match.
+ */
   private @Nullable ByteString intact(String name) throws IOException {
     try {
       return get(name);

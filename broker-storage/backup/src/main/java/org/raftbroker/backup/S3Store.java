@@ -18,14 +18,13 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 
-/**
- * Objects in an S3 bucket. Credentials, region and endpoint come from the usual places of AWS'
- * tools, such as the variables AWS_ACCESS_KEY_ID, AWS_REGION and AWS_ENDPOINT_URL.
+/**  Stores objects in an S3 bucket. Credentials, region and endpoint come from the standard AWS configuration sources, such as the variables AWS_ACCESS_KEY_ID, AWS_REGION and AWS_ENDPOINT_URL.
  */
 final class S3Store implements ObjectStore {
   static final String SCHEME = "s3://";
 
-  /** For one object with all retries. A write to a silent server would never end. */
+  /**  The timeout per object, including retries. A write to an unresponsive server would otherwise hang forever.
+ */
   private static final Duration CALL_TIMEOUT = Duration.ofMinutes(5);
 
   private final S3Client client;
@@ -48,12 +47,13 @@ final class S3Store implements ObjectStore {
         S3Client.builder()
             .httpClientBuilder(UrlConnectionHttpClient.builder())
             .overrideConfiguration(calls -> calls.apiCallTimeout(CALL_TIMEOUT))
-            // Objects have checksums of their own, and not every server knows those of AWS.
+            // Objects carry their own checksums, and not every S3-compatible server supports AWS
+            // checksums.
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED);
     if (environment.containsKey("AWS_ENDPOINT_URL")
         || environment.containsKey("AWS_ENDPOINT_URL_S3")) {
-      // Other servers mostly have no host name for each bucket, and no regions.
+      // Most S3-compatible servers support neither virtual-hosted buckets nor regions.
       builder
           .forcePathStyle(true)
           .region(Region.of(environment.getOrDefault("AWS_REGION", "us-east-1")));

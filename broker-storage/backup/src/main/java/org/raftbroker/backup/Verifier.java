@@ -11,7 +11,8 @@ import org.raftbroker.backup.Backup.Segment;
 import org.raftbroker.backup.Repository.Part;
 import org.raftbroker.proto.backup.StoredFile;
 
-/** Reads backups completely, and reports what is missing or altered. One thread; blocks. */
+/**  Reads backups in full, and reports missing or corrupt objects. Not thread-safe; blocks.
+ */
 public final class Verifier {
   private final Repository repository;
 
@@ -26,11 +27,9 @@ public final class Verifier {
     this.repository = repository;
   }
 
-  /**
-   * Returns the damage of a backup, one line for each object; empty if it is whole.
-   *
-   * @throws IOException if the repository cannot be read
-   */
+  /**  Returns a backup's integrity errors, one line per object, or empty if it is intact.
+ * @throws IOException if the repository cannot be read
+ */
   public List<String> damage(Instant time) throws IOException {
     try {
       Backup backup = repository.backup(time);
@@ -40,7 +39,8 @@ public final class Verifier {
     }
   }
 
-  /** Returns the damage that prevents a restore to one moment. */
+  /**  Returns the integrity errors that prevent a restore to the given point in time.
+ */
   public List<String> damage(Backup backup, Instant moment) throws IOException {
     List<String> damage = new ArrayList<>();
     for (StoredFile file : Backup.files(backup.manifest())) {
@@ -61,7 +61,8 @@ public final class Verifier {
     return damage;
   }
 
-  /** Makes the next backup write the damaged parts again instead of sharing them. */
+  /**  Makes the next backup write the corrupt parts again instead of sharing them.
+ */
   public void markDamagedParts() throws IOException {
     for (Map.Entry<Part, Optional<String>> part : damageByPart.entrySet()) {
       if (part.getValue().isPresent()) {

@@ -36,7 +36,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aMomentIsRestoredFromTheLastBackupBeforeIt() throws IOException {
+  void restoresPointInTimeFromLatestPrecedingBackup() throws IOException {
     finished(10, 25, "a");
     finished(20, 30, "a");
     finished(40, 40, "a");
@@ -49,7 +49,8 @@ final class RepositoryTest {
         .hasMessageEndingWith("nearest is " + at(30) + " or " + at(40));
   }
 
-  /** A backup before an upgrade once made a restore ignore the log that was still followed. */
+  /**  Regression test: a pre-upgrade backup made a restore ignore an earlier backup that was still tailing the log.
+ */
   @Test
   void aLaterBackupDoesNotHideTheLogOfAnEarlierOne() throws IOException {
     finished(10, 30, "a");
@@ -61,7 +62,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aSlowBackupSurvivesThePruningOfAFasterOneOrElseFails() throws IOException {
+  void slowBackupSurvivesConcurrentPruningOrFails() throws IOException {
     Manifest slower = unfinished(5, 5, "b");
     Manifest slow = unfinished(10, 10, "a");
     finished(20, 20, "b");
@@ -82,7 +83,8 @@ final class RepositoryTest {
     assertThat(repository.begin(at(30), manifest("b"))).containsExactly("b.0");
   }
 
-  /** Only names were compared, so every later backup shared a damaged part and reported success. */
+  /**  Regression test: only names were compared, so every later backup shared a corrupt part and reported success.
+ */
   @Test
   void truncatedPartsAndPartsThatFailedVerificationAreWrittenAgain() throws IOException {
     finished(10, 10, "a", "b", "c");
@@ -136,7 +138,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void pruningKeepsWhatRestoresThePeriodAndWhatIsInProgress() throws IOException {
+  void pruningKeepsBackupsInRetentionPeriodAndInProgress() throws IOException {
     unfinished(5, 5, "f");
     finished(10, 20, "a", "b");
     finished(20, 30, "b", "c");
@@ -155,7 +157,7 @@ final class RepositoryTest {
    * Everything old in TARGET/tmp used to be deleted, as were files with names like those of parts.
    */
   @Test
-  void neverDeletesFilesOfOthers() throws IOException {
+  void neverDeletesUnrelatedFiles() throws IOException {
     finished(10, 10, "a");
     List<Path> foreign = new ArrayList<>();
     for (String name :
@@ -196,7 +198,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void rejectsATagThatLeavesTheTarget() {
+  void rejectsTagThatEscapesTargetDirectory() {
     assertThatThrownBy(() -> repository.begin(at(10), manifest("../../a")))
         .hasMessageContaining("hexadecimal");
   }
@@ -252,7 +254,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aFileUnderAnotherNameIsDamage() throws IOException {
+  void detectsRenamedFileAsCorruption() throws IOException {
     finished(10, 10, "a", "b");
     Files.write(directory.resolve("files/a.0"), Files.readAllBytes(directory.resolve("files/b.0")));
 
@@ -260,7 +262,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void aMissingSegmentLeavesOnlyTheMomentsBeforeIt() throws IOException {
+  void missingSegmentLimitsRestoreToEarlierTimes() throws IOException {
     finished(10, 13, "a");
     Files.delete(
         files().stream()
@@ -327,7 +329,7 @@ final class RepositoryTest {
   }
 
   @Test
-  void anUnknownKindOfPlaceIsNotTakenForADirectory() {
+  void unknownUrlSchemeIsNotTreatedAsDirectory() {
     assertThatThrownBy(() -> Repository.at("gs://bucket")).hasMessageContaining("s3://BUCKET");
   }
 
@@ -335,7 +337,8 @@ final class RepositoryTest {
     repository.finish(at(second), unfinished(second, until, tags));
   }
 
-  /** Writes a backup with one segment for each second. */
+  /**  Writes a backup with one segment per second.
+ */
   private Manifest unfinished(int second, int until, String... tags) throws IOException {
     Manifest manifest = manifest(tags);
     var unused = repository.begin(at(second), manifest);

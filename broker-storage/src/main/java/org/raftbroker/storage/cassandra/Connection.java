@@ -36,14 +36,14 @@ final class Connection implements AutoCloseable {
   private final Scheduler connecting;
   private final Supplier<KeyspaceOwner> owner;
 
-  // The session exists first; requests may use it once the tables exist too.
+  // The session is opened first, but requests may use it only once the tables exist.
   private volatile @Nullable CqlSession session;
   private volatile @Nullable Connected connected;
   private volatile ArchiveException whyNot;
   private volatile @Nullable String replicationShortfall;
   private volatile boolean isStarting = true;
 
-  // Only used on the connecting thread.
+  // Confined to the connecting thread.
   private @Nullable KeyspaceOwner verifiedOwner;
   // Guarded by this.
   private boolean closed;
@@ -102,7 +102,7 @@ final class Connection implements AutoCloseable {
       return request.get();
     }
     return CompletableFuture.runAsync(this::checkIfStarting, connecting)
-        .handle((done, failure) -> request) // which reports a failed attempt itself
+        .handle((done, failure) -> request) // the request itself reports a failed attempt
         .thenCompose(Supplier::get);
   }
 
@@ -126,14 +126,16 @@ final class Connection implements AutoCloseable {
   Connected connected() {
     Connected now = connected;
     if (now == null) {
-      // A new one for each caller: stack trace and suppressed exceptions cannot be shared.
+      // Create a new exception per caller, because stack traces and suppressed exceptions cannot be
+      // shared.
       ArchiveException why = whyNot;
       throw new ArchiveException(String.valueOf(why.getMessage()), why);
     }
     return now;
   }
 
-  /** Does what {@link Schema#raise} does; fails with an {@link ArchiveException}. */
+  /**  Delegates to {@link Schema#raise}. Fails with an {@link ArchiveException}.
+ */
   void raiseLevel(int level) {
     try {
       new Schema(config, connected().session()).raise(level);
@@ -163,7 +165,7 @@ final class Connection implements AutoCloseable {
         verifiedOwner = expected;
       }
     } catch (ArchiveException foreign) {
-      connected = null; // the contact points may lead to another Cassandra by now
+      connected = null; // the contact points may now lead to a different cluster
       throw foreign;
     }
     replicationShortfall = schema.replicationShortfall(expected.localCopies());
@@ -220,7 +222,8 @@ final class Connection implements AutoCloseable {
     return failure;
   }
 
-  /** Requests in progress may still complete; later ones fail. */
+  /**  Closes the connection. In-flight requests may still complete; later requests fail.
+ */
   @Override
   public void close() {
     CqlSession last;

@@ -6,13 +6,10 @@ import java.util.EnumMap;
 import java.util.Map;
 import org.raftbroker.message.FeatureLevel;
 
-/**
- * All CQL of the archive's reads, writes and removals. Values are bound, never part of the text.
- * Each statement may be repeated, because rows have fixed timestamps and content. Each uses one
- * partition, which tells the driver which replica to ask.
+/**  The CQL statements for the archive's reads, writes and removals. Values are bound, never part of the text. Each statement is idempotent, because rows have fixed timestamps and content. Each uses one partition, which tells the driver which replica to ask.
  */
 enum Cql {
-  // The column that is not named stays unset: a null would be a tombstone.
+  // The omitted column stays unset, because a null would create a tombstone.
   INSERT_FRAME(
       "INSERT INTO %s.messages (subject, bucket, id, frame) VALUES (?, ?, ?, ?)"
           + " USING TIMESTAMP ? AND TTL ?"),

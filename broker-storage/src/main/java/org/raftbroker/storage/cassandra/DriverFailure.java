@@ -19,7 +19,8 @@ import java.util.concurrent.CompletionException;
 import javax.net.ssl.SSLException;
 import org.raftbroker.storage.ArchiveException;
 
-/** Explains the driver's exceptions to an operator. */
+/**  Translates driver exceptions into operator-facing errors.
+ */
 record DriverFailure(CassandraConfig config) {
   /**
    * Returns the failure of one request. The same problem gives the same message, so that it can be
@@ -89,7 +90,8 @@ record DriverFailure(CassandraConfig config) {
     return "failed " + what + ": " + cause;
   }
 
-  /** Returns the cause that helps an operator: nodes may have failed in different ways. */
+  /**  Returns the most informative cause, because nodes may have failed in different ways.
+ */
   private static Throwable tellingCause(Throwable thrown) {
     Throwable cause =
         thrown instanceof CompletionException && thrown.getCause() != null

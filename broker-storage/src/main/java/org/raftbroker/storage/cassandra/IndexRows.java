@@ -4,21 +4,22 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.raftbroker.message.Subject;
 
-/**
- * The index rows that this node knows to be in Cassandra, and until when. Known rows need not be
- * written again; forgetting one costs only a write. Any thread.
+/**  A cache of the index rows known to exist in Cassandra, with their expiry. Known rows need not be written again; forgetting one costs only a write. Thread-safe.
  */
 final class IndexRows {
-  /** About 150 bytes each; 20,000 subjects under load at a time. */
+  /**  About 150 bytes per row; enough for 20,000 concurrently active subjects.
+ */
   private static final int MAX_KNOWN = 40_000;
 
   /** The least recently used row first. Guarded by itself. */
   private final Map<Key, Life> knownByKey = new LinkedHashMap<>(1024, 0.75f, true);
 
-  /** A row of one of the indexes; the number is that of the bucket or the epoch. */
+  /**  An index row key. The number identifies the bucket or the epoch.
+ */
   record Key(Subject subject, boolean isEpoch, long number) {}
 
-  /** The expiry of an index row, since the Unix epoch: the first and the latest one written. */
+  /**  The first and the latest expiry written for an index row, since the Unix epoch.
+ */
   private record Life(long firstMicros, long untilMicros) {}
 
   /** Forgets all rows, because Cassandra may have lost some of them. */
@@ -35,12 +36,8 @@ final class IndexRows {
     }
   }
 
-  /**
-   * Returns the expiry with which to write a row that is needed until {@code expiryMicros}. If all
-   * messages live equally long, each new one needs the row a little longer. So the row gets as much
-   * additional time as its bucket has been open. The number of writes then grows with the logarithm
-   * of that time, and the row outlives the messages by no more than it took to fill the bucket.
-   */
+  /**  Returns the expiry with which to write a row that is needed until {@code expiryMicros}. If all messages have the same lifetime, each new message needs the row a little longer. So the row gets as much additional time as its bucket has been open. The number of writes then grows logarithmically with that time, and the row outlives the messages by no more than it took to fill the bucket.
+ */
   long life(Key key, long expiryMicros) {
     synchronized (knownByKey) {
       Life life = knownByKey.get(key);

@@ -6,9 +6,11 @@ import org.raftbroker.storage.ArchiveException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Logs the beginning and the end of an outage of Cassandra, but not each request. Any thread. */
+/**  Logs the start and end of a Cassandra outage instead of every failed request. Thread-safe.
+ */
 final class Outage {
-  /** A success ends an outage only this long after the last failure: some requests succeed. */
+  /**  A success ends an outage only this long after the last failure, because some requests succeed even during an outage.
+ */
   private static final Duration QUIET = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
@@ -16,7 +18,7 @@ final class Outage {
   private final String where;
   private final LongSupplier nanos;
 
-  // Written under the lock of this.
+  // Written while holding the lock on "this".
   private volatile boolean isOngoing;
 
   // Guarded by this.
@@ -41,7 +43,8 @@ final class Outage {
     }
   }
 
-  /** Ends the outage at once, after a new connection: no request can have succeeded before. */
+  /**  Ends the outage immediately after a new connection is established, because no request could have succeeded before.
+ */
   void over() {
     end(Duration.ZERO);
   }

@@ -7,16 +7,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.message.Subject;
 
-/**
- * Removes messages permanently, with one tombstone per partition. Reads begin after the removed
- * IDs, so they never meet it. The parts of large frames are removed first, and the index row last,
- * because the others could not be found without it. So a removal may stop anywhere and start again.
- *
- * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to
- * cross long gaps.
+/**  Removes messages permanently, with one tombstone per partition. Reads begin after the removed IDs, so they never scan the tombstone. The parts of large frames are removed first, and the index row last, because the others could not be found without it. A removal can therefore be interrupted and retried at any point. 
+ * <p>Index rows can be lost, so a removal visits consecutive buckets, and uses the index only to cross long gaps.
  */
 record Removals(Requests requests, Reads reads) {
-  /** Most buckets that one call removes, because the archiver has other work, too. */
+  /**  Maximum number of buckets that one call removes, because the archiver has other work, too.
+ */
   private static final int MAX_BUCKETS = 16;
 
   private static final String REMOVAL = "a removal of messages";
@@ -27,7 +23,8 @@ record Removals(Requests requests, Reads reads) {
     long last = Buckets.bucket(toId);
     long endOfEpoch = Buckets.firstBucket(Buckets.epoch(first) + 1) - 1;
     long end = Math.min(Math.min(last, endOfEpoch), first + MAX_BUCKETS - 1);
-    // Later messages in the last bucket will not need the index, because it is then the first.
+    // Later messages in the last bucket will not need the index, because that bucket then becomes
+    // the first bucket.
     boolean dropsIndex = isLast && end == last && requests.omitsFirstBuckets();
     return reads
         .nextBuckets(subject, first, end, MAX_BUCKETS)
@@ -118,7 +115,7 @@ record Removals(Requests requests, Reads reads) {
       if (!indexed.contains(bucket) || !(isWhole || dropsIndex)) {
         return removed;
       }
-      // Of equal timestamps the deletion wins, and no index row has a later one.
+      // A deletion wins a timestamp tie, and no index row has a later timestamp.
       long last = Lifetime.NEVER_MICROS;
       long epoch = Buckets.epoch(bucket);
       if (dropsIndex && bucket == Buckets.bucket(toId)) {

@@ -15,16 +15,15 @@ import org.raftbroker.message.FeatureLevel;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.storage.cassandra.Connection.Connected;
 
-/**
- * Sends statements, a limited number at a time; the others wait in a queue. Any thread; nothing
- * blocks. Futures complete on the driver's thread, or on the caller's if the result is known at
- * once.
+/**  Sends statements with bounded concurrency, and queues the rest. Thread-safe and non-blocking. Futures complete on the driver's thread, or on the caller's thread if the result is immediately available.
  */
 final class Requests {
-  /** Most requests in progress at a time; more would only wait in Cassandra. */
+  /**  Maximum number of in-flight requests. More would only queue up in Cassandra.
+ */
   private static final int MAX_IN_FLIGHT = 128;
 
-  /** Most requests that may wait; with more, Cassandra is hopelessly behind. */
+  /**  Maximum number of queued requests. A longer queue means that Cassandra cannot catch up.
+ */
   private static final int MAX_WAITING = 65_536;
 
   private final CassandraConfig config;
@@ -45,19 +44,16 @@ final class Requests {
     this.outage = outage;
   }
 
-  /** Returns whether only versions from feature level 3 on can use the keyspace. */
+  /**  Returns whether the keyspace is at feature level 3 or higher, where a subject's first bucket has no index rows.
+ */
   boolean omitsFirstBuckets() {
     return connection.version() >= FeatureLevel.ISOLATION;
   }
 
-  /**
-   * Sends one statement.
-   *
-   * @param what the request, for the message of a failure, such as {@code a read of messages}. It
-   *     must not name a subject, because {@code /readyz} shows failures without authentication
-   * @return fails only with {@link ArchiveException}; completes within the request timeout,
-   *     including the wait in the queue
-   */
+  /**  Sends one statement.
+ * @param what a description of the request for error messages, such as {@code a read of messages}. It must not name a subject, because {@code /readyz} shows failures without authentication
+ * @return fails only with {@link ArchiveException}; completes within the request timeout, including the wait in the queue
+ */
   CompletableFuture<AsyncResultSet> send(String what, Cql statement, Object... values) {
     return send(what, connected -> connected.bind(statement, values));
   }
@@ -86,11 +82,8 @@ final class Requests {
     return request.answer;
   }
 
-  /**
-   * Sends a statement for each item, but uses only half of the requests that may be in progress, so
-   * that other callers get their turn. The first failure ends it; requests in progress are then
-   * ignored.
-   */
+  /**  Sends one statement per item, using at most half of the in-flight limit so that other callers are not starved. Stops at the first failure, and ignores the requests that are still in flight.
+ */
   <T> CompletableFuture<Void> sendAll(
       String what, List<T> items, BiFunction<Connected, T, Statement<?>> statement) {
     if (items.isEmpty()) {
@@ -104,11 +97,8 @@ final class Requests {
     return many.done;
   }
 
-  /**
-   * Sends the waiting requests. Only one thread sends at a time, and others leave their requests to
-   * it. Otherwise a result that is known at once, such as a failure, would send the next request
-   * from within the last one, until the stack is full.
-   */
+  /**  Sends the waiting requests. Only one thread sends at a time, and others leave their requests to it. Otherwise an immediate result, such as a failure, would send the next request recursively, until the stack overflows.
+ */
   private void sendWaiting() {
     if (sendCalls.getAndIncrement() != 0) {
       return;
@@ -154,7 +144,7 @@ final class Requests {
   private void answered(
       Request request, @Nullable AsyncResultSet rows, @Nullable Throwable thrown) {
     underWay.decrementAndGet();
-    // Send the next request first, then run what this one's caller does with the result.
+    // Send the next request before running the caller's callbacks.
     sendWaiting();
     if (thrown == null && rows != null) {
       outage.succeeded();
@@ -176,7 +166,8 @@ final class Requests {
       long sinceNanos,
       CompletableFuture<AsyncResultSet> answer) {}
 
-  /** Statements that are sent one after the other on several lanes. */
+  /**  A set of statements that is sent over several concurrent lanes, sequentially within each lane.
+ */
   private final class Many<T> {
     private final String what;
     private final List<T> items;

@@ -24,12 +24,11 @@ import org.raftbroker.storage.cassandra.SchemaStatements.Table;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Checks keyspace and tables of the archive, and creates what is missing. Several nodes may do so
- * at once. The version of the tables is the feature level for which they were created.
+/**  Checks the archive's keyspace and tables, and creates them if they are missing. Several nodes may do so concurrently. The version of the tables is the feature level for which they were created.
  */
 record Schema(CassandraConfig config, CqlSession session) {
-  /** Long, because all nodes of Cassandra take part, however busy they are. */
+  /**  A long timeout, because a schema change involves all Cassandra nodes, however busy they are.
+ */
   private static final Duration CHANGE_LIMIT = Duration.ofSeconds(30);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
@@ -69,13 +68,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     }
   }
 
-  /**
-   * Checks a keyspace that this session has just known to be ours, and rewrites its owner and
-   * version if they are lost. A change of Cassandra's topology or replication can lose any row.
-   * Blocks.
-   *
-   * @return the version of the tables
-   */
+  /**  Checks a keyspace that this session recently verified as ours, and rewrites its owner and version if they are lost. A change of Cassandra's topology or replication can lose any row. Blocks.
+ * @return the version of the tables
+ */
   int renewClaim(String archiveId, int knownVersion) {
     int version = requireTables();
     if (!archiveId.equals(owner())) {
@@ -99,11 +94,9 @@ record Schema(CassandraConfig config, CqlSession session) {
     return row == null ? null : row.getString(0);
   }
 
-  /**
-   * Records the owner, and migrates the tables to feature level 3. Blocks; may be repeated.
-   *
-   * @param isNew whether the cluster has archived nothing yet, so that any message is foreign
-   */
+  /**  Records the owner, and migrates the tables to feature level 3. Blocks; idempotent.
+ * @param isNew whether the cluster has archived nothing yet, so that any message is foreign
+ */
   void claim(String archiveId, boolean isNew) {
     var unused = requireTables();
     requireOwner(archiveId, true);
@@ -119,11 +112,12 @@ record Schema(CassandraConfig config, CqlSession session) {
     raise(FeatureLevel.ISOLATION);
     if (!isOwned) {
       run(statements().insertOwner(archiveId));
-      requireOwner(archiveId, false); // another cluster may have come first
+      requireOwner(archiveId, false); // another cluster may have claimed it first
     }
   }
 
-  /** Returns why the keyspace has too few copies to replace the local ones; else null. Blocks. */
+  /**  Returns why the keyspace has too few replicas to replace the local copies, or null if it has enough. Blocks.
+ */
   @Nullable String replicationShortfall(int localCopies) {
     int copies = copies();
     int required = config.requiredCopies(localCopies);
@@ -134,7 +128,8 @@ record Schema(CassandraConfig config, CqlSession session) {
             config.keyspace(), config.where(), copies, required);
   }
 
-  /** Returns how many copies of each row the local datacenter has. Blocks. */
+  /**  Returns the replication factor in the local datacenter. Blocks.
+ */
   int copies() {
     String cql = "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?";
     Row row = session.execute(cql, config.keyspace()).one();
@@ -156,10 +151,8 @@ record Schema(CassandraConfig config, CqlSession session) {
             .count();
   }
 
-  /**
-   * Checks that the user may read and write the tables, by requests that affect no message: no
-   * subject contains a space.
-   */
+  /**  Checks that the user may read and write the tables, using requests that affect no message: no subject contains a space.
+ */
   void requirePrivileges() {
     Map<String, String> keys =
         new TreeMap<>(
@@ -289,7 +282,8 @@ record Schema(CassandraConfig config, CqlSession session) {
         .collect(Collectors.toSet());
   }
 
-  /** Returns the tables' version; 0 if no broker has finished creating them. */
+  /**  Returns the tables' version, or 0 if no broker has finished creating them.
+ */
   private int version() {
     String cql = "SELECT version FROM " + in(VERSION_TABLE) + " WHERE name = ?";
     Row row = session.execute(cql, ROW_NAME).one();

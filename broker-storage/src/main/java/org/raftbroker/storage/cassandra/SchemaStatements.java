@@ -26,7 +26,8 @@ record SchemaStatements(CassandraConfig config) {
   /** A table with its columns and options, and the first feature level that has it. */
   record Table(int level, String name, String definition) {}
 
-  /** The table of the version is created first, and its row is written last. */
+  /**  The version table is created first, and its row is written last.
+ */
   static final List<Table> TABLES =
       List.of(
           new Table(1, VERSION_TABLE, "(name text PRIMARY KEY, version int) WITH"),
@@ -61,18 +62,16 @@ record SchemaStatements(CassandraConfig config) {
         config.keyspace(), literal(config.localDatacenter()), replicationFactor);
   }
 
-  /**
-   * Creates a table whose identity follows from its name. Without a given identity, two nodes of
-   * Cassandra that create the table at the same moment would each choose one, and the rows under
-   * one of them would be lost.
-   */
+  /**  Returns the statement that creates a table with an ID derived from its name. Without an explicit ID, two Cassandra nodes that create the table concurrently would choose different IDs, and the rows under one of them would be lost.
+ */
   String createTable(Table table) {
     String name = in(table.name);
     UUID id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
     return "CREATE TABLE IF NOT EXISTS " + name + " " + table.definition + " id = '" + id + "'";
   }
 
-  /** With the level as the timestamp, a node that writes a lower version late changes nothing. */
+  /**  Uses the level as the write timestamp, so that a late write of a lower version has no effect.
+ */
   String insertVersion(int level) {
     return String.format(
         "INSERT INTO %s (name, version) VALUES ('%s', %s) USING TIMESTAMP %3$s",

@@ -26,17 +26,20 @@ import org.raftbroker.tls.Pem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Opens driver sessions. Each of their connections reads passwords and certificates again. */
+/**  Opens driver sessions. Passwords and certificates are reloaded for each connection.
+ */
 record SessionFactory(CassandraConfig config, CommitLog commitLog) {
   /** The driver replaces broken connections after 1, 2, 4, and then every 5 seconds. */
   private static final Duration MAX_RECONNECT = Duration.ofSeconds(5);
 
-  /** A silent node is detected after this long plus a request timeout. */
+  /**  An unresponsive node is detected after this long plus a request timeout.
+ */
   private static final Duration HEARTBEAT = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(CassandraArchive.class);
 
-  /** Opens a session; blocks, and fails if no contact point answers. */
+  /**  Opens a session; blocks, and fails if no contact point responds.
+ */
   CqlSession open() {
     CqlSessionBuilder builder =
         CqlSession.builder()
@@ -57,7 +60,8 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     return builder.build();
   }
 
-  /** Looks up the addresses again for each attempt, because nodes in containers move. */
+  /**  Resolves the addresses on every attempt, because containerized nodes change addresses.
+ */
   private List<InetSocketAddress> resolved() {
     List<InetSocketAddress> addresses = new ArrayList<>();
     for (Address point : config.contactPoints()) {
@@ -66,7 +70,7 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
           addresses.add(new InetSocketAddress(address, point.port()));
         }
       } catch (UnknownHostException e) {
-        // A contact point without an address is no worse than one that does not answer.
+        // Treat an unresolvable contact point like an unresponsive contact point.
         log.atDebug().addKeyValue("host", point.host()).log("contact point has no address");
       }
     }
@@ -82,7 +86,7 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     map.put(TypedDriverOption.SESSION_NAME, "cassandra");
     map.put(TypedDriverOption.REQUEST_TIMEOUT, config.requestTimeout());
     map.put(TypedDriverOption.REQUEST_CONSISTENCY, config.consistency().name());
-    // All requests may be repeated, so the driver can try another node.
+    // All requests are idempotent, so the driver can try another node.
     map.put(TypedDriverOption.REQUEST_DEFAULT_IDEMPOTENCE, true);
     map.put(TypedDriverOption.CONNECTION_CONNECT_TIMEOUT, config.requestTimeout());
     map.put(TypedDriverOption.CONNECTION_INIT_QUERY_TIMEOUT, config.requestTimeout());
@@ -97,7 +101,7 @@ record SessionFactory(CassandraConfig config, CommitLog commitLog) {
     map.put(TypedDriverOption.TIMESTAMP_GENERATOR_CLASS, "ServerSideTimestampGenerator");
     map.put(TypedDriverOption.MONITOR_REPORTING_ENABLED, false);
     map.put(TypedDriverOption.METADATA_SCHEMA_REFRESHED_KEYSPACES, List.of(config.keyspace()));
-    // One thread reads and writes the sockets; Cassandra is at its limit before this thread is.
+    // One I/O thread is enough, because Cassandra saturates before this thread does.
     map.put(TypedDriverOption.NETTY_IO_SIZE, 1);
     map.put(TypedDriverOption.NETTY_ADMIN_SIZE, 1);
     map.put(TypedDriverOption.NETTY_DAEMON, true);

@@ -16,20 +16,14 @@ import org.raftbroker.storage.Password;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The connections to the catalog. The first call connects and creates the tables; if that fails, a
- * later call tries again. Any thread.
- *
- * <p>No call blocks for much longer than the connection timeout and the query timeout together,
- * whatever the server does: both are enforced at the socket.
+/**  The connections to the catalog. The first call connects and creates the tables; if that fails, a later call tries again. Thread-safe. 
+ * <p>No call blocks for much longer than the connection timeout and the query timeout together, whatever the server does: both are enforced at the socket.
  */
 final class CatalogDatabase implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CatalogDatabase.class);
 
-  /**
-   * Most connections of this node. The archiver of a shard needs one for a short transaction every
-   * second, so four serve many shards. PostgreSQL allows 100 by default, for all nodes together.
-   */
+  /**  Maximum number of connections per node. The archiver of a shard needs one for a short transaction every second, so four serve many shards. PostgreSQL allows 100 by default, for all nodes together.
+ */
   static final int MAX_CONNECTIONS = 4;
 
   // SQLSTATEs
@@ -55,23 +49,21 @@ final class CatalogDatabase implements AutoCloseable {
     this.failures = new Failures(config);
   }
 
-  /** What a call does in its transaction. */
+  /**  The work to perform in a transaction.
+ */
   interface Work<T> {
     T in(Connection connection) throws SQLException;
   }
 
-  /**
-   * Does {@code work} in a transaction of its own: READ COMMITTED, committed unless {@code work}
-   * throws.
-   *
-   * @throws ArchiveException if the database cannot be used, or if {@code work} throws it
-   */
+  /**  Runs {@code work} in its own transaction: READ COMMITTED, committed unless {@code work} throws.
+ * @throws ArchiveException if the database cannot be used, or if {@code work} throws it
+ */
   <T> T call(Work<T> work) {
     HikariDataSource pool = pool();
     try {
       T result;
       try (Connection connection = connection(pool)) {
-        // When the connection returns to the pool, what is not committed is rolled back.
+        // When the connection returns to the pool, uncommitted work is rolled back.
         schema.beginTransaction(connection);
         result = work.in(connection);
         connection.commit();
@@ -103,8 +95,8 @@ final class CatalogDatabase implements AutoCloseable {
       return pool.getConnection();
     } catch (SQLTransientConnectionException e) {
       // A pool that cannot connect pauses for up to ten seconds between its attempts, so callers
-      // would wait long after the server is back. A new pool tries at once. An exception without a
-      // cause only means that all connections are busy.
+      // would wait long after the server is back. A new pool tries immediately. An exception
+      // without a cause only means that all connections are busy.
       if (e.getCause() != null) {
         giveUp(pool);
       }
@@ -115,7 +107,7 @@ final class CatalogDatabase implements AutoCloseable {
   private void giveUp(HikariDataSource pool) {
     synchronized (lock) {
       if (up != pool) {
-        return; // another thread has done so
+        return; // another thread already did
       }
       up = null;
     }
@@ -134,18 +126,18 @@ final class CatalogDatabase implements AutoCloseable {
       if (up != null) {
         return up;
       }
-      if (bringUp == null || bringUp.isDone()) { // it failed, or its pool was given up
+      if (bringUp == null || bringUp.isDone()) { // the attempt failed, or its pool was discarded
         bringUp = new FutureTask<>(this::open);
       }
       attempt = bringUp;
     }
-    attempt.run(); // does nothing if another caller has begun it
+    attempt.run(); // no-op if another caller already started it
     try {
       return attempt.get();
     } catch (ExecutionException e) {
       Throwable cause = e.getCause();
       if (cause instanceof ArchiveException refusal) {
-        // The exception is shared with other threads, so each gets its own.
+        // The exception is shared with other threads, so each gets its own copy.
         throw noteDown(new ArchiveException(String.valueOf(refusal.getMessage()), refusal));
       }
       if (cause instanceof SQLException || cause instanceof FlywayException) {
@@ -160,7 +152,7 @@ final class CatalogDatabase implements AutoCloseable {
 
   private HikariDataSource open() throws SQLException {
     PGSimpleDataSource server = server();
-    // Not through the pool, which would wait, try again, and then say less about the cause.
+    // Bypass the pool, which would wait, retry, and then report a less specific cause.
     schema.prepare(server);
     HikariConfig settings = new HikariConfig();
     settings.setPoolName("catalog");
@@ -171,7 +163,7 @@ final class CatalogDatabase implements AutoCloseable {
 
     settings.setConnectionTimeout(config.connectTimeout().toMillis());
     settings.setValidationTimeout(config.connectTimeout().toMillis());
-    settings.setInitializationFailTimeout(-1); // prepare has just shown that it works
+    settings.setInitializationFailTimeout(-1); // prepare() has just verified connectivity
     HikariDataSource opened = new HikariDataSource(settings);
     synchronized (lock) {
       if (!closed) {
@@ -220,7 +212,8 @@ final class CatalogDatabase implements AutoCloseable {
     }
   }
 
-  /** Rounds up, because the driver counts whole seconds, and 0 would mean for ever. */
+  /**  Rounds up, because the driver counts whole seconds, and 0 would mean forever.
+ */
   private static int seconds(long millis) {
     return Math.toIntExact((millis + 999) / 1000);
   }

@@ -32,17 +32,14 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
 
   private static final String INSUFFICIENT_PRIVILEGE = "42501"; // a SQLSTATE
 
-  /** How often to try to get Flyway's lock, one second apart, while another node migrates. */
+  /**  The number of attempts to acquire Flyway's lock, one second apart, while another node migrates.
+ */
   private static final int LOCK_RETRIES = 30;
 
-  /**
-   * Prepares the schema for the first feature level, unless it has a higher one. Safe when several
-   * nodes do it at once: Flyway holds a lock in the database, and one row decides which cluster
-   * owns the catalog.
-   *
-   * @throws org.flywaydb.core.api.FlywayException if a migration fails
-   * @throws ArchiveException if the schema is newer, or belongs to another cluster
-   */
+  /**  Prepares the schema for the first feature level, unless it has a higher one. Safe when several nodes run it concurrently: Flyway holds a lock in the database, and one row decides which cluster owns the catalog.
+ * @throws org.flywaydb.core.api.FlywayException if a migration fails
+ * @throws ArchiveException if the schema is newer, or belongs to another cluster
+ */
   void prepare(DataSource database) throws SQLException {
     try (Connection connection = database.getConnection()) {
       connection.setAutoCommit(true);
@@ -80,7 +77,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  /** Checks that the schema exists or may be created; Flyway would need nine seconds for that. */
+  /**  Checks that the schema exists or may be created; Flyway would take nine seconds to report this.
+ */
   private void requireSchemaOrRight(Connection connection) throws SQLException {
     boolean isUsable =
         Sql.query(
@@ -106,7 +104,7 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
             .createSchemas(true)
             .locations(MIGRATIONS)
             .failOnMissingLocations(true)
-            .target(level + ".999?") // the question mark: this version need not exist
+            .target(level + ".999?") // the "?" means that this version need not exist
             .lockRetryCount(LOCK_RETRIES)
             .load();
     var migrations = flyway.info();
@@ -123,7 +121,8 @@ record CatalogSchema(PostgresConfig config, String clusterName, int shards) {
     }
   }
 
-  /** Returns what the user may do; throws an {@link ArchiveException} if that is not enough. */
+  /**  Returns the user's privileges, or throws an {@link ArchiveException} if they are insufficient.
+ */
   String requirePrivileges(Connection connection) throws SQLException {
     String sql =
         """

@@ -4,7 +4,8 @@ import java.sql.SQLException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.storage.ArchiveException;
 
-/** Explains a failure of the driver to an operator, and says what to do. */
+/**  Translates driver failures into actionable, operator-facing errors.
+ */
 record Failures(PostgresConfig config) {
   ArchiveException of(Throwable failure) {
     SQLException reason = reason(failure);
@@ -15,7 +16,8 @@ record Failures(PostgresConfig config) {
     return new ArchiveException("PostgreSQL at " + config.url() + " " + message, failure);
   }
 
-  /** Returns the deepest exception with an SQLSTATE: the wrappers of pool and Flyway say less. */
+  /**  Returns the deepest exception with an SQLSTATE: the pool and Flyway wrappers are less specific.
+ */
   private static @Nullable SQLException reason(Throwable failure) {
     SQLException reason = null;
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
@@ -36,7 +38,7 @@ record Failures(PostgresConfig config) {
   private String meaning(String state, String said) {
     String user = config.username();
     return switch (state) {
-      case "28P01", "08004" -> // the driver's answer where a password is wanted and none is set
+      case "28P01", "08004" -> // reported by the driver if a required password is not set
           String.format(
               "does not accept the password of user \"%s\"; set postgres.username and"
                   + " postgres.password (BROKER_POSTGRES_PASSWORD): %s",

@@ -30,12 +30,11 @@ import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.StorageCheck;
 import org.raftbroker.storage.TakeoverException;
 
-/**
- * The catalog in a PostgreSQL schema of its own. Works while the database is up, and again as soon
- * as it is back. A call that fails says why, and what to do.
+/**  The catalog, stored in a dedicated PostgreSQL schema. Recovers automatically after a database outage. Errors state the cause and the remedy.
  */
 public final class PostgresCatalog implements Catalog {
-  /** Most rows of one statement; limits its memory and how much of the query timeout it needs. */
+  /**  Maximum number of rows per statement, which bounds its memory usage and execution time.
+ */
   private static final int MAX_ROWS = 5000;
 
   private static final String BEGIN =
@@ -85,20 +84,23 @@ public final class PostgresCatalog implements Catalog {
         updated_at = EXCLUDED.updated_at
       WHERE known.last_id <= EXCLUDED.last_id""";
 
-  /** A shard that a split has made needs no opening. */
+  /**  A shard created by a split does not need to be opened.
+ */
   private static final String BEGIN_CHILD =
       """
       INSERT INTO shards (shard, incarnation, log_id, archived_index, backlog_messages)
       VALUES (?, ?, ?, -1, 0) ON CONFLICT (shard) DO NOTHING""";
 
-  /** A recovery may undo splits. This stops the archivers of the shards that they made. */
+  /**  A recovery may undo splits. This stops the archivers of the child shards.
+ */
   private static final String END_CHILDREN =
       """
       UPDATE shards SET incarnation = ?, log_id = ?, archived_index = -1, archived_at = NULL,
         backlog_messages = 0
       WHERE shard % ? = ? AND incarnation < ?""";
 
-  /** A run may occur twice in one step, the second time longer. */
+  /**  A run may occur twice in one step, if it was extended.
+ */
   private static final String UPSERT_RESERVED =
       """
       INSERT INTO reserved_ids AS known (subject, from_id, to_id)
@@ -113,14 +115,10 @@ public final class PostgresCatalog implements Catalog {
   private final CatalogSchema schema;
   private final int firstShards;
 
-  /**
-   * Does not connect yet: the first call does, and later ones if that failed.
-   *
-   * @param clusterName the first node that connects claims the schema for its cluster; nodes of
-   *     other clusters are refused
-   * @param shards how many the cluster began with. Subjects are listed under these, also after
-   *     splits
-   */
+  /**  Creates a catalog that connects on first use, and retries on later calls if that fails.
+ * @param clusterName the first node that connects claims the schema for its cluster; nodes of other clusters are rejected
+ * @param shards the initial shard count. Subjects are listed under the initial shards, even after splits
+ */
   public PostgresCatalog(PostgresConfig config, String clusterName, int shards) {
     this.config = config;
     this.firstShards = shards;
@@ -128,10 +126,8 @@ public final class PostgresCatalog implements Catalog {
     this.database = new CatalogDatabase(config, schema);
   }
 
-  /**
-   * Migrates the tables to a feature level. Versions that lack one of its migrations refuse the
-   * catalog afterwards. Blocks; may be repeated.
-   */
+  /**  Migrates the tables to a feature level. Versions that lack one of its migrations reject the catalog afterwards. Blocks; idempotent.
+ */
   public void raiseLevel(int level) {
     database.migrate(level);
   }
@@ -166,7 +162,7 @@ public final class PostgresCatalog implements Catalog {
                   connection,
                   "UPDATE cluster SET archive_id = ? WHERE archive_id IS NULL",
                   archiveId));
-      var unused = isClaimedBy(archiveId); // another cluster may have come first
+      var unused = isClaimedBy(archiveId); // another cluster may have claimed it first
     }
   }
 
@@ -181,7 +177,8 @@ public final class PostgresCatalog implements Catalog {
       throw new ArchiveException(
           "the backup is from before the databases were enabled, and they contain later history; restore that with restore.fromDatabases, or name an empty postgres.schema and cassandra.keyspace");
     }
-    // Only the original's catalog can show that it has stopped, and fence it if it starts again.
+    // Only the original cluster's catalog can show that the cluster has stopped, and fence it if it
+    // restarts.
     if (!archiveId.isEmpty() && !isClaimedBy(archiveId) && takesOver) {
       database.migrate(FeatureLevel.ISOLATION);
       throw new ArchiveException(
@@ -205,7 +202,8 @@ public final class PostgresCatalog implements Catalog {
         StorageCheck.run("postgres privileges", () -> database.call(schema::requirePrivileges)));
   }
 
-  /** Returns the SQL that creates the schema and grants the broker's user what it needs. */
+  /**  Returns the SQL that creates the schema and grants the broker's user the required privileges.
+ */
   public String schema() {
     return schema.script();
   }
@@ -257,17 +255,9 @@ public final class PostgresCatalog implements Catalog {
     return isNew;
   }
 
-  /**
-   * {@inheritDoc}
-   *
-   * <p>Two leaders at the same time do no harm, and READ COMMITTED is enough for that. The first
-   * statement locks the shard's row until the end of the transaction, so steps of one shard run one
-   * after the other. If two steps wait for the lock, the second one checks its condition again, on
-   * the row that the first has committed. So only a step that goes further than all before it
-   * writes, and its values are absolute and cover what the others wrote. Each subject belongs to
-   * one shard, so no other transaction touches its row, except for a step from before a split. That
-   * cannot replace the row of a later message.
-   */
+  /**  {@inheritDoc} 
+ * <p>Concurrent leaders are safe under READ COMMITTED. The first statement locks the shard's row until the end of the transaction, so steps of one shard are serialized. If two steps wait for the lock, the second one checks its condition again, on the row that the first has committed. A step therefore writes only if it advances past all earlier steps, and its values are absolute and cover what the others wrote. Each subject belongs to one shard, so no other transaction touches its row, except for a step from before a split. Such a step cannot replace the row of a later message.
+ */
   @Override
   public void record(ArchiveStep step) {
     database.call(
@@ -367,7 +357,8 @@ public final class PostgresCatalog implements Catalog {
     return all.subList(from, Math.min(all.size(), from + MAX_ROWS));
   }
 
-  /** Records how far the step goes; returns false if that is not beyond what is recorded. */
+  /**  Records the step's progress. Returns false if it does not advance the recorded progress.
+ */
   private boolean advance(Connection connection, ArchiveStep step) throws SQLException {
     if (step.shard() >= firstShards) {
       Sql.update(
@@ -485,7 +476,8 @@ public final class PostgresCatalog implements Catalog {
     return rows.stream().mapToInt(column).toArray();
   }
 
-  /** Returns 0 for null. */
+  /**  Reads a timestamp column as milliseconds, or 0 if it is null.
+ */
   private static long millis(ResultSet row, int column) throws SQLException {
     OffsetDateTime time = row.getObject(column, OffsetDateTime.class);
     return time == null ? 0 : time.toInstant().toEpochMilli();

@@ -7,7 +7,8 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Runs single statements with values for their question marks. */
+/**  Runs single parameterized statements.
+ */
 final class Sql {
   private Sql() {}
 

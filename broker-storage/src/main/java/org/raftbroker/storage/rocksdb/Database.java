@@ -34,19 +34,19 @@ import org.rocksdb.Status;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
-/**
- * An open RocksDB database: rows by key, in two column families. Reads and writes hold a shared
- * lock, because native memory must not be released while they use it. Any thread; fails with a
- * {@link StoreException}, also after it was closed.
+/**  An open RocksDB database: rows by key, in two column families. Reads and writes hold a shared lock, because native memory must not be released while they use it. Thread-safe; fails with a {@link StoreException}, including after it has been closed.
  */
 final class Database implements AutoCloseable {
-  /** Short compared with writing or merging a file, which makes room in memory. */
+  /**  Short compared with a flush or compaction, which is what ends a write stall.
+ */
   private static final long ROOM_POLL_NANOS = 1_000_000;
 
-  /** The limit on writes may end at any time, so a waiting write tries at least this often. */
+  /**  Write throttling may end at any time, so a delayed write retries at least this often.
+ */
   private static final long MAX_DELAY_NANOS = 1_000_000_000;
 
-  /** Returned by {@link #messageInMemory} if only the disk can tell. */
+  /**  Returned by {@link #messageInMemory} if a disk read is required.
+ */
   static final byte[] NOT_IN_MEMORY = {};
 
   private final RocksDB db;
@@ -61,13 +61,14 @@ final class Database implements AutoCloseable {
   private final ReentrantReadWriteLock open = new ReentrantReadWriteLock();
   private boolean closed;
 
-  /** A key and its value. Rows are never compared, so the arrays do no harm. */
+  /**  A key and its value. Rows are never compared, so array components are safe.
+ */
   @SuppressWarnings("ArrayRecordComponent")
   record Row(byte[] key, byte[] value) {}
 
-  /**
-   * @param families the default one, and the messages'; closed with the database
-   */
+  /** 
+ * @param families the default and message column families, which are closed with the database
+ */
   Database(RocksDB db, List<ColumnFamilyHandle> families, Path directory) {
     this.db = db;
     this.families = List.copyOf(families);
@@ -80,11 +81,9 @@ final class Database implements AutoCloseable {
     T run() throws RocksDBException;
   }
 
-  /**
-   * Runs an action, and keeps the database open meanwhile.
-   *
-   * @param verb what the action does to the store, for the message of a failure
-   */
+  /**  Runs an action, and keeps the database open meanwhile.
+ * @param verb describes the action in error messages
+ */
   <T> T whileOpen(String verb, Action<T> action) {
     open.readLock().lock();
     try {
@@ -107,7 +106,8 @@ final class Database implements AutoCloseable {
     return whileOpen("read", () -> db.get(family, key));
   }
 
-  /** Returns a frame from memory; null if there is none, or {@link #NOT_IN_MEMORY}. */
+  /**  Returns a frame from memory, or null if there is none, or {@link #NOT_IN_MEMORY}.
+ */
   byte @Nullable [] messageInMemory(byte[] key) {
     return whileOpen(
         "read",
@@ -123,12 +123,14 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /** Passes rows before {@code end} to {@code wanted}, by rising key, until it returns false. */
+  /**  Passes rows before {@code end} to {@code wanted}, in ascending key order, until it returns false.
+ */
   void scan(ColumnFamilyHandle family, byte[] from, byte[] end, Predicate<Row> wanted) {
     iterate(family, from, end, iterator -> wanted.test(row(iterator)));
   }
 
-  /** Passes the frames of messages as {@link #scan} does, but copies no keys. */
+  /**  Like {@link #scan}, but passes only message frames and does not copy keys.
+ */
   void scanFrames(byte[] from, byte[] end, Predicate<byte[]> wanted) {
     iterate(messages, from, end, iterator -> wanted.test(iterator.value()));
   }
@@ -151,7 +153,8 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /** Returns the first rows of a range, converted by {@code as}, which skips some with null. */
+  /**  Returns the first rows of a range, converted by {@code as}, which can return null to skip a row.
+ */
   <T> List<T> list(
       ColumnFamilyHandle family,
       byte[] from,
@@ -175,13 +178,15 @@ final class Database implements AutoCloseable {
     return found;
   }
 
-  /** Returns the first row of a range; null if the range is empty. */
+  /**  Returns the first row of a range, or null if the range is empty.
+ */
   @Nullable Row first(ColumnFamilyHandle family, byte[] from, byte[] end) {
     List<Row> first = list(family, from, end, 1, row -> row);
     return first.isEmpty() ? null : first.get(0);
   }
 
-  /** Returns the last row from {@code from} up to {@code to}, inclusive; null if there is none. */
+  /**  Returns the last row from {@code from} up to {@code to}, inclusive, or null if there is none.
+ */
   @Nullable Row last(byte[] from, byte[] to) {
     Optional<Row> last =
         whileOpen(
@@ -209,10 +214,8 @@ final class Database implements AutoCloseable {
     return new Row(iterator.key(), iterator.value());
   }
 
-  /**
-   * Writes a batch, all or nothing. RocksDB would wait for room in memory without a limit, and on a
-   * full disk for ever. This method waits as well, but fails once a file could not be written.
-   */
+  /**  Writes a batch atomically. RocksDB's write stalls have no timeout, and last forever on a full disk. This method also waits, but fails once a file write has failed.
+ */
   void write(WriteBatch batch) throws RocksDBException {
     while (true) {
       try {
@@ -231,11 +234,8 @@ final class Database implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns how long a refused batch must wait while RocksDB limits the rate of writes, because
-   * merging is behind. It counts the refused try as well as the next one. Faster tries would use up
-   * the rate, and none would succeed until the merge ends.
-   */
+  /**  Returns how long a rejected batch must wait while RocksDB throttles writes because compaction is behind. Both the rejected attempt and the next attempt count against the rate. Faster retries would use up the rate, and none would succeed until the compaction ends.
+ */
   private long delayNanos(WriteBatch batch) throws RocksDBException {
     long bytesPerSecond = db.getLongProperty("rocksdb.actual-delayed-write-rate");
     return bytesPerSecond == 0
@@ -249,7 +249,8 @@ final class Database implements AutoCloseable {
     return status != null && status.getCode() == Status.Code.Incomplete;
   }
 
-  /** Writes what is in memory to files, and links all files into a new directory. */
+  /**  Flushes the memtables, and hard-links all files into a new directory.
+ */
   void checkpoint(Path target) {
     whileOpen(
         "copy",
@@ -261,13 +262,15 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /** Returns how much is only in memory. */
+  /**  Returns the size of the unflushed data.
+ */
   long bufferedBytes() {
     return whileOpen(
         "measure", () -> db.getAggregatedLongProperty("rocksdb.cur-size-all-mem-tables"));
   }
 
-  /** Writes what is in memory to files, and waits for that. */
+  /**  Flushes the memtables and waits for completion.
+ */
   void flush() {
     whileOpen(
         "flush",
@@ -279,11 +282,9 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /**
-   * Merges the files of a range, which drops what was deleted. Closing the database ends it.
-   *
-   * @return the size of the new files, which may reach beyond the range
-   */
+  /**  Compacts a key range, which drops deleted data. Closing the database cancels the compaction.
+ * @return the size of the new files, which may extend beyond the range
+ */
   long compact(ColumnFamilyHandle family, byte[] from, byte[] end) {
     Set<String> before = files(family).map(SstFileMetaData::fileName).collect(Collectors.toSet());
     whileOpen(
@@ -298,7 +299,8 @@ final class Database implements AutoCloseable {
         .sum();
   }
 
-  /** Stops or resumes the merges of messages that RocksDB begins by itself. */
+  /**  Pauses or resumes automatic compaction of the message column family.
+ */
   void pauseMerges(boolean paused) {
     whileOpen(
         "configure",
@@ -310,7 +312,8 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /** Changes the size of the next write buffers, and of the blocks that they consist of. */
+  /**  Changes the size of future write buffers and of their arena blocks.
+ */
   void resizeBuffers(long bufferBytes, long blockBytes) {
     whileOpen(
         "configure",
@@ -332,10 +335,8 @@ final class Database implements AutoCloseable {
         .flatMap(level -> level.files().stream());
   }
 
-  /**
-   * Returns the key after the files that end first behind {@code from}: at least one, and as many
-   * as have so many bytes. Returns {@code end} if that comes earlier.
-   */
+  /**  Returns the exclusive end key of the next SST files after {@code from}: at least one file, totalling about {@code bytes}. The result is capped at {@code end}.
+ */
   byte[] keyAfter(ColumnFamilyHandle family, byte[] from, byte[] end, long bytes) {
     List<SstFileMetaData> files =
         files(family)
@@ -353,12 +354,14 @@ final class Database implements AutoCloseable {
     return end;
   }
 
-  /** Returns whether a file could not be written; the database must then be opened again. */
+  /**  Returns whether a file write has failed, in which case the database must be reopened.
+ */
   boolean hasFailed() {
     return whileOpen("ask", () -> db.getLongProperty("rocksdb.background-errors") > 0);
   }
 
-  /** Returns the bytes of a range in files and write buffers, roughly. */
+  /**  Returns the approximate size of a key range in SST files and write buffers.
+ */
   long bytes(ColumnFamilyHandle family, byte[] from, byte[] end) {
     return whileOpen(
         "measure",
@@ -374,7 +377,8 @@ final class Database implements AutoCloseable {
         });
   }
 
-  /** Returns the bytes on disk, and those in memory that will be written to disk. */
+  /**  Returns the size on disk plus the size of the unflushed data.
+ */
   long bytes() {
     return whileOpen(
         "measure",

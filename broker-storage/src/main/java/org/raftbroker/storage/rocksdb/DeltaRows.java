@@ -20,23 +20,21 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * A table with a value for each group and subject. All that a log entry changes share one row, a
- * <em>delta</em>, and the values of all deltas are in memory, too. When the oldest delta is
- * retired, only those of its values that have not changed since get rows of their own. So a busy
- * subject costs neither a read nor a row for each message. Only the apply thread writes; any thread
- * may read.
+/**  A table with one value per group and subject. All values changed by a log entry share one row, a <em>delta</em>, and the values of all deltas are also kept in memory. When the oldest delta is retired, only those of its values that have not changed since get rows of their own. So a busy subject costs neither a read nor a row per message. Only the apply thread writes; any thread may read.
  */
 final class DeltaRows {
   /** The value that deletes a row. */
   static final byte[] DELETED = {};
 
-  /** Heap bytes of a value, its key and its place in the map, without name and content. */
+  /**  Heap usage of a value, its key and its map entry, excluding the name and content.
+ */
   private static final int VALUE_BYTES = 200;
 
-  /** Follows the changes of the table. Runs on the apply thread. */
+  /**  Observes changes to the table. Runs on the apply thread.
+ */
   interface Observer {
-    /** Called when memory has another value; null stands for none in memory. */
+    /**  Called when an in-memory value changes. Null means that there is no value in memory.
+ */
     default void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {}
 
     /** Called when a value leaves its delta. Returns whether its row must be written. */
@@ -53,7 +51,7 @@ final class DeltaRows {
   private final Observer observer;
   private final Map<CursorKey, Recent> recent = new ConcurrentHashMap<>();
 
-  // Oldest first. Only touched on the apply thread.
+  // Oldest first. Confined to the apply thread.
   private final Deque<Delta> deltas = new ArrayDeque<>();
   private long bytes;
 
@@ -62,7 +60,7 @@ final class DeltaRows {
     final CursorKey key;
     // Null only until it is first set.
     volatile byte @Nullable [] value;
-    // Of its last delta. Only touched on the apply thread.
+    // The log index of the value's last delta. Confined to the apply thread.
     long logIndex;
 
     Recent(CursorKey key) {
@@ -70,14 +68,14 @@ final class DeltaRows {
     }
   }
 
-  /**
-   * @param bytes the heap of its values, as if no other delta had them
-   */
+  /** 
+ * @param bytes the heap usage of the delta's values, ignoring sharing with other deltas
+ */
   private record Delta(long logIndex, List<Recent> values, long bytes) {}
 
-  /**
-   * @param maxBytes heap for the values of the deltas; those of the last one may exceed it
-   */
+  /** 
+ * @param maxBytes the heap budget for delta values, which the latest delta may exceed
+ */
   DeltaRows(Database db, byte rowTag, byte deltaTag, LongSupplier maxBytes, Observer observer) {
     this.db = db;
     this.rowTag = rowTag;
@@ -108,7 +106,8 @@ final class DeltaRows {
     return recent.containsKey(key);
   }
 
-  /** Adds an entry's changes to its batch. The result must run once the batch is written. */
+  /**  Adds an entry's changes to its batch. The returned callback must be run once the batch is written.
+ */
   <T> Runnable write(
       WriteBatch batch,
       long logIndex,
@@ -119,7 +118,7 @@ final class DeltaRows {
     if (changed.isEmpty() && endedEpochs.isEmpty()) {
       return () -> {};
     }
-    // No delta may outlive an epoch: its values would come back when the store is opened.
+    // No delta may outlive an epoch: its values would reappear when the store is reopened.
     int retired = retire(batch, endedEpochs.isEmpty() ? bytes - maxBytes.getAsLong() : bytes);
     for (long epoch : endedEpochs) {
       batch.deleteRange(Rows.numbers(rowTag, epoch), Rows.after(rowTag, epoch));
@@ -135,7 +134,7 @@ final class DeltaRows {
       batch.put(Rows.numbers(deltaTag, logIndex), encode(values));
     }
     return () -> {
-      // In this order, so that a reader never finds a retired row in the place of a newer value.
+      // The order matters: a reader must never see a retired row instead of a newer value.
       if (!values.isEmpty()) {
         remember(logIndex, values);
       }
@@ -143,7 +142,8 @@ final class DeltaRows {
     };
   }
 
-  /** Retires the oldest deltas until so many bytes are free, and returns their number. */
+  /**  Retires the oldest deltas until this many bytes are free, and returns their number.
+ */
   private int retire(WriteBatch batch, long excessBytes) throws RocksDBException {
     int retired = 0;
     long left = excessBytes;

@@ -12,44 +12,44 @@ import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * What a store has deleted but still has on disk. RocksDB frees it when it merges files, and it
- * merges only when new data arrives. That is enough while as much arrives as is deleted. A store
- * that shrinks must be compacted on purpose.
- *
- * <p>The counts are estimates, and differ between replicas. The apply thread counts; one other
- * thread compacts.
+/**  Tracks deleted data that still occupies disk space. RocksDB reclaims it during compaction, which only new writes trigger. That is sufficient while writes keep pace with deletions, but a shrinking store needs manual compaction. 
+ * <p>The counts are estimates, and differ between replicas. The apply thread updates them, and one other thread compacts.
  */
 final class Garbage {
-  /** Less is not worth a compaction. */
+  /**  The minimum amount of garbage that justifies a compaction.
+ */
   private static final long MIN_BYTES = 4L << 20;
 
   private static final long MIN_BYTES_IF_URGENT = 128L << 10;
 
-  /** A compaction rewrites at most so many bytes for each byte that it frees. */
+  /**  A compaction rewrites at most this many bytes for each byte that it frees.
+ */
   private static final long MAX_REWRITTEN = 16;
 
   private static final long MAX_REWRITTEN_IF_URGENT = 256;
 
-  /** Removal comes in bursts, so a store counts as shrunk only after so many checks in a row. */
+  /**  Removal comes in bursts, so a store counts as shrunk only after this many checks in a row.
+ */
   static final int CHECKS = 5;
 
-  /** Roughly, an idempotency key or a row of the expiry index. */
+  /**  The approximate size of an idempotency key or an expiry index row.
+ */
   private static final long ROW_BYTES = 64;
 
-  /** Roughly, the rows of a subject and of one cursor. */
+  /**  The approximate size of a subject's rows and one cursor.
+ */
   private static final long SUBJECT_BYTES = 128;
 
   private final Database db;
 
-  // Only touched by the thread that compacts.
+  // Confined to the thread that compacts.
   private final Deque<Range> work = new ArrayDeque<>();
   private boolean isPaused;
 
-  // All guarded by "this". The first five are in the row.
+  // All guarded by "this". The first five are persisted in the row.
   private long messageBytes;
   private long rowBytes;
-  private long firstNumber = Long.MAX_VALUE; // the subjects that lost messages
+  private long firstNumber = Long.MAX_VALUE; // the subjects with deleted messages
   private long lastNumber;
   private long shrunkBytes; // how far the content is below its peak since the last compaction
   private long newBytes; // deleted since a compaction was last considered
@@ -71,7 +71,8 @@ final class Garbage {
     }
   }
 
-  /** Counts what an entry deletes; {@code deadLetterBytes} are those of its dead letters. */
+  /**  Accounts for an entry's deletions. {@code deadLetterBytes} is the size of the deleted dead letters.
+ */
   synchronized void write(WriteBatch batch, Changes changes, long deadLetterBytes)
       throws RocksDBException {
     long before = messageBytes + rowBytes;
@@ -119,7 +120,8 @@ final class Garbage {
             .array());
   }
 
-  /** Does what {@link RocksShardStore#compact} does. */
+  /**  Implements {@link RocksShardStore#compact}.
+ */
   boolean compact(boolean urgent, long roomBytes) {
     if (work.isEmpty() && !plan(urgent)) {
       pauseMerges(false);
@@ -137,7 +139,8 @@ final class Garbage {
     return true;
   }
 
-  /** RocksDB would merge all that the deletions touch at once, without regard to the room. */
+  /**  Pauses or resumes automatic compaction, which would rewrite all files affected by the deletions at once, regardless of free space.
+ */
   private void pauseMerges(boolean paused) {
     if (paused != isPaused) {
       db.pauseMerges(paused);
@@ -151,10 +154,10 @@ final class Garbage {
     long worthBytes;
     synchronized (this) {
       if (urgent && !wasUrgent) {
-        newBytes = messageBytes + rowBytes; // what was not worth its cost may be so now
+        newBytes = messageBytes + rowBytes; // previously skipped garbage may now be worth compacting
       }
       wasUrgent = urgent;
-      // More does not count, because RocksDB has probably freed it already.
+      // Ignore any garbage beyond this amount, because RocksDB has probably reclaimed it already.
       worthBytes = urgent ? Long.MAX_VALUE : check();
       if (Math.min(worthBytes, newBytes) < (urgent ? MIN_BYTES_IF_URGENT : MIN_BYTES)) {
         return false;
@@ -181,7 +184,8 @@ final class Garbage {
     return true;
   }
 
-  /** Returns by how much the store was shrunk throughout the last checks; 0 until they are over. */
+  /**  Returns the minimum shrinkage over the recent checks, or 0 until enough checks have run.
+ */
   private long check() {
     if (checks == 0) {
       lastingBytes = shrunkBytes;
@@ -197,7 +201,7 @@ final class Garbage {
       } else {
         rowBytes -= compacted.garbageBytes;
       }
-      // What was deleted during the compaction is still to do.
+      // Data deleted during the compaction still has to be compacted.
       shrunkBytes = Math.max(Math.min(shrunkBytes, newBytes), shrunkBytes - compacted.garbageBytes);
       if (messageBytes == 0) {
         firstNumber = Long.MAX_VALUE;
@@ -215,7 +219,8 @@ final class Garbage {
         });
   }
 
-  /** Keys with some garbage among them, which are compacted from the lowest one on. */
+  /**  A key range that contains garbage, and is compacted in ascending key order.
+ */
   private static final class Range {
     final ColumnFamilyHandle family;
     final byte[] end;
@@ -229,7 +234,8 @@ final class Garbage {
       this.garbageBytes = garbageBytes;
     }
 
-    /** Compacts about so many bytes of files; returns how many were written in their place. */
+    /**  Compacts about {@code bytes} of SST files, and returns the size of the output.
+ */
     long compactNext(Database db, long bytes) {
       byte[] to = db.keyAfter(family, from, end, bytes);
       long written = db.compact(family, from, to);

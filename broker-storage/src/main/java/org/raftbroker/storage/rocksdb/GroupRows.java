@@ -33,24 +33,23 @@ import org.raftbroker.storage.ShardReader.Failure;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * Groups, their workers, the reasons of their failures and their dead letters. The groups are in
- * memory, too, because each publish needs them. Only the apply thread writes; any thread may read.
+/**  Stores groups and their workers, failure reasons and dead letters. The groups are also kept in memory, because each publish needs them. Only the apply thread writes; any thread may read.
  */
 final class GroupRows {
   /** This many pattern comparisons take about as long as updating one group for one subject. */
   private static final int COMPARISONS_PER_UPDATE = 16;
 
-  /** Bytes of dead letters that are read to measure them; the rest is estimated. */
+  /**  Maximum number of dead-letter bytes to measure exactly. The rest is estimated.
+ */
   private static final long MAX_MEASURED_BYTES = 16 << 20;
 
   private final Database db;
 
-  // The bytes of dead letters by prefix and range. Replaced when they change, so that a slow
+  // Cached dead-letter sizes, by prefix and range. Replaced when they change, so that a slow
   // measurement cannot store an outdated result.
   private volatile Map<List<Object>, Long> measured = new ConcurrentHashMap<>();
   private final NavigableMap<String, Group> byName = new ConcurrentSkipListMap<>();
-  // Never changed, only replaced.
+  // Copy-on-write.
   private volatile PatternIndex<String> namesBySubject;
 
   GroupRows(Database db) {
@@ -81,7 +80,8 @@ final class GroupRows {
     return byName.tailMap(afterName, false).values().stream().limit(limit).toList();
   }
 
-  /** Returns the groups that have a subject, in the same order on every replica. */
+  /**  Returns the groups that match a subject, in the same order on every replica.
+ */
   List<Group> of(Subject subject) {
     PatternIndex<String> index = namesBySubject;
     if (index.isEmpty()) {
@@ -163,7 +163,8 @@ final class GroupRows {
     return byName.values().stream().filter(group -> group.progress().isSearching()).toList();
   }
 
-  /** Records the groups of an entry whose batch is written. */
+  /**  Updates the in-memory groups after an entry's batch has been written.
+ */
   void remember(GroupChanges changes) {
     boolean hasOtherPatterns = !changes.endedGroups().isEmpty();
     for (Map.Entry<String, Optional<Group>> changed : changes.groups().entrySet()) {
@@ -294,7 +295,7 @@ final class GroupRows {
     for (Map.Entry<DeadLetterKey, Optional<LogDeadLetter>> changed :
         changes.deadLetters().entrySet()) {
       DeadLetterKey key = changed.getKey();
-      // Two rows, so that a list does not read bodies.
+      // Two rows, so that a listing does not read bodies.
       write(
           batch,
           messageKey(Rows.DEAD_LETTER, key.groupId(), key.subject().name(), key.id()),
@@ -321,7 +322,8 @@ final class GroupRows {
     }
   }
 
-  /** Returns the bytes of the dead letters that changes will delete, roughly. */
+  /**  Returns the approximate size of the dead letters that the changes will delete.
+ */
   long deletedBytes(GroupChanges changes) {
     long bytes = 0;
     for (Map.Entry<DeadLetterKey, Optional<LogDeadLetter>> changed :

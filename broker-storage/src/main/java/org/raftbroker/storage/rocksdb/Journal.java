@@ -20,21 +20,16 @@ import org.raftbroker.storage.ShardReader;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * The ids of a shard's newest messages in publish order, one row for each log entry. Messages are
- * stored by subject, so only the journal can tell what is new in a million subjects.
- *
- * <p>It has two halves; when the newer one is full, the older one is dropped. Replicas may differ
- * in how far they reach back. Only the apply thread writes; any thread may read.
+/**  The IDs of a shard's newest messages in publish order, one row per log entry. Messages are stored by subject, so only the journal can tell what is new in a million subjects. 
+ * <p>It has two halves; when the newer one is full, the older one is dropped. Replicas may differ in how far they reach back. Only the apply thread writes; any thread may read.
  */
 final class Journal {
-  /**
-   * Enough for five million messages if each goes to another subject; with fewer subjects, for
-   * more.
-   */
+  /**  Enough for five million messages on distinct subjects, and for more with fewer subjects.
+ */
   static final long DEFAULT_BYTES = 256L << 20;
 
-  /** One read passes over at most this much, so that other reads get their turn. */
+  /**  Maximum number of bytes scanned per read, so that other reads are not starved.
+ */
   private static final int MAX_READ_BYTES = 256 << 10;
 
   private static final int KEY_BYTES = 17;
@@ -45,13 +40,13 @@ final class Journal {
   // The journal is complete from here on.
   private volatile JournalPosition horizon;
 
-  // Where the newer half begins, and its size. Only touched on the apply thread.
+  // Where the newer half begins, and its size. Confined to the apply thread.
   private JournalPosition middle;
   private long newerBytes;
 
-  /**
-   * @param end after the store's last message; a store without a journal begins one there
-   */
+  /** 
+ * @param end the position after the store's last message, where a new journal starts
+ */
   Journal(Database db, LongSupplier maxBytes, JournalPosition end) {
     this.db = db;
     this.maxBytes = maxBytes;
@@ -96,7 +91,8 @@ final class Journal {
             .array());
   }
 
-  /** Reads as {@link ShardReader#journal} does, up to {@code end}. */
+  /**  Implements {@link ShardReader#journal}, up to {@code end}.
+ */
   @Nullable JournalPage read(
       JournalPosition from, JournalPosition end, Predicate<Subject> wanted, int maxRuns) {
     List<JournalPage.Range> runs = new ArrayList<>();
@@ -119,7 +115,7 @@ final class Journal {
             return true;
           });
     }
-    // After the scan, because its rows may have been dropped meanwhile.
+    // Checked after the scan, because its rows may have been dropped meanwhile.
     return from.compareTo(horizon) < 0
         ? null
         : new JournalPage(runs, next[0], next[0].compareTo(end) >= 0);
@@ -129,7 +125,8 @@ final class Journal {
     return Rows.numbers(Rows.JOURNAL, position.timeMillis(), position.logIndex());
   }
 
-  /** Writes the subject, first id, number of messages and bytes of each run. */
+  /**  Writes the subject, first ID, number of messages and bytes of each run.
+ */
   private static byte[] encode(List<StoredMessage> messages) {
     ByteArrayOutputStream row = new ByteArrayOutputStream();
     CodedOutputStream out = CodedOutputStream.newInstance(row, 512);

@@ -13,23 +13,16 @@ import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * The idempotency keys of a shard. Keys that differ only in their last character share a row. The
- * row belongs to one subject or, if the keys begin with {@value #OF_ALL_SUBJECTS}, to all subjects.
- * So a client that numbers its keys, as ours do, reads and writes one row for dozens of messages.
- * With a row for each key, keys took several times the work of the messages themselves.
- *
- * <p>Each row is listed under the time when some of its keys must be forgotten. Only used on the
- * apply thread.
+/**  The idempotency keys of a shard. Keys that differ only in their last character share a row. The row belongs to one subject or, if the keys begin with {@value #OF_ALL_SUBJECTS}, to all subjects. So a client that numbers its keys, as ours do, reads and writes one row for dozens of messages. With one row per key, keys took several times the work of the messages themselves. 
+ * <p>Each row is indexed by the time at which some of its keys expire. Confined to the apply thread.
  */
 final class KeyRows {
-  /**
-   * If several subjects use the same such key, the first has it in the shared row, and the others
-   * in rows of their own. The shared row says so, which spares all other keys a second read.
-   */
+  /**  If several subjects use the same key with this prefix, the first subject stores it in the shared row, and the others in their own rows. The shared row records this, so that other keys need no second read.
+ */
   private static final char OF_ALL_SUBJECTS = '#';
 
-  /** Heap bytes of a row without keys, and of its place in the map. */
+  /**  Heap usage of an empty row and its map entry.
+ */
   private static final int ROW_BYTES = 400;
 
   private static final int KEY_BYTES = 25;
@@ -37,7 +30,8 @@ final class KeyRows {
   private final RocksShardStore store;
   private final LongSupplier maxBytes;
 
-  // A key that is looked up is mostly written next, and then its neighbour is looked up.
+  // Caches rows, because a key lookup is usually followed by a write of that key and a lookup of
+  // the next key.
   private final Map<Name, KeyRow> recent = new HashMap<>();
   private long recentBytes;
 
@@ -60,7 +54,8 @@ final class KeyRows {
     this.maxBytes = maxBytes;
   }
 
-  /** Returns the state of a key, even if it has expired; null if none is stored. */
+  /**  Returns the state of a key, even if it has expired, or null if none is stored.
+ */
   @Nullable KeyState find(long subjectNumber, String key) {
     KeyRow row = row(Name.of(subjectNumber, key));
     KeyState state = row.get(subjectNumber, key);
@@ -80,7 +75,8 @@ final class KeyRows {
     return row;
   }
 
-  /** Forgets the expired keys, then adds the new ones. */
+  /**  Removes the expired keys, then adds the new keys.
+ */
   void write(WriteBatch batch, Changes changes) throws RocksDBException {
     Map<Name, KeyRow> changed = new LinkedHashMap<>();
     Set<Name> unlisted = new HashSet<>();
@@ -122,7 +118,7 @@ final class KeyRows {
       }
     }
     if (recentBytes > maxBytes.getAsLong()) {
-      forgetRecent(); // rows in use are read again
+      forgetRecent(); // active rows will be reloaded
     }
   }
 

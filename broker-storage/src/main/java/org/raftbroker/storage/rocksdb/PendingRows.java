@@ -17,10 +17,7 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * The index of pending work, by subject and by due time. Work that is settled before its delta is
- * retired never gets a row, so a queue that keeps up leaves no tombstones at the front of its
- * index. Only the apply thread writes; any thread may read.
+/**  The pending-work index, by subject and by due time. Work that is settled before its delta is retired never gets a row, so a queue that keeps up leaves no tombstones at the front of its index. Only the apply thread writes; any thread may read.
  */
 final class PendingRows {
   private final Database db;
@@ -39,9 +36,10 @@ final class PendingRows {
     return decode(key, bySubject.get(key));
   }
 
-  /** Does what {@code ShardReader.pending} does. */
+  /**  Implements {@code ShardReader.pending}.
+ */
   List<Pending> list(Pending from, int limit, HashRange range) {
-    // Memory first: an entry leaves it only after its row is written.
+    // Read memory first: an entry leaves memory only after its row is written.
     NavigableSet<Pending> found = new TreeSet<>();
     for (Pending each : recent.subSet(from, Pending.start(from.epoch(), from.bucket() + 1))) {
       if (range.contains(each.subject()) && found.add(each) && found.size() == limit) {
@@ -65,7 +63,8 @@ final class PendingRows {
     return found.stream().limit(limit).toList();
   }
 
-  /** Adds an entry's changes to its batch. The result must run once the batch is written. */
+  /**  Adds an entry's changes to its batch. The returned callback must be run once the batch is written.
+ */
   Runnable write(
       WriteBatch batch,
       long logIndex,
@@ -79,7 +78,8 @@ final class PendingRows {
     return written;
   }
 
-  /** Keeps the order by time in step with the table by subject. */
+  /**  Keeps the due-time index consistent with the subject table.
+ */
   private final class ByTime implements DeltaRows.Observer {
     @Override
     public void replaced(CursorKey key, byte @Nullable [] before, byte @Nullable [] after) {

@@ -8,25 +8,25 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.BacklogRange;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * The states of recently changed subjects, in a limited amount of heap. Only the apply thread adds
- * states, so a reader can never replace a new state with an old one. Any thread may read.
+/**  A size-bounded cache of the states of recently changed subjects. Only the apply thread adds states, so a reader can never replace a new state with an old one. Any thread may read.
  */
 final class RecentSubjects {
-  /** Heap bytes of a state, its subject and its place in the map, without the name. */
+  /**  Heap usage of a state, its subject and its map entry, excluding the name.
+ */
   private static final int STATE_BYTES = 350;
 
   private final LongSupplier maxBytes;
   private final Map<Subject, SubjectState> states = new ConcurrentHashMap<>();
 
-  // Only touched on the apply thread.
+  // Confined to the apply thread.
   private long bytes;
 
   RecentSubjects(LongSupplier maxBytes) {
     this.maxBytes = maxBytes;
   }
 
-  /** Returns a subject's state; null if only the store can tell. */
+  /**  Returns a subject's state, or null if it is not cached.
+ */
   @Nullable SubjectState get(Subject subject) {
     return states.get(subject);
   }
@@ -35,12 +35,12 @@ final class RecentSubjects {
     changed.forEach(
         (subject, state) -> {
           if (bytes > maxBytes.getAsLong()) {
-            // States in use come back with their next change.
+            // Active subjects are cached again on their next change.
             states.clear();
             bytes = 0;
           }
           if (state.isBlank()) {
-            // The store may have no row for it any more.
+            // The store may no longer have a row for the subject.
             forget(subject);
           } else if (states.put(subject, state) == null) {
             bytes += STATE_BYTES + subject.name().length();

@@ -36,7 +36,8 @@ import org.raftbroker.storage.SubjectState;
 import org.raftbroker.storage.VersionedMap;
 import org.raftbroker.storage.rocksdb.Database.Row;
 
-/** Reads what a replica has applied; for any thread. */
+/**  Reads a replica's applied state. Thread-safe.
+ */
 class RocksShardReader implements ShardReader {
   /**
    * Up to this many messages are read by key, which uses the Bloom filters. An iterator loads a
@@ -171,7 +172,8 @@ class RocksShardReader implements ShardReader {
     return state == null ? null : new KnownSubject(subject, state, settings(subject));
   }
 
-  /** Lists rows that a subject's number identifies. The subject may be forgotten meanwhile. */
+  /**  Lists rows that are keyed by subject number. A subject may be forgotten concurrently.
+ */
   private <T> List<T> named(
       byte tag, long fromNumber, int limit, BiFunction<Subject, Row, @Nullable T> as) {
     return store.db.list(
@@ -222,7 +224,8 @@ class RocksShardReader implements ShardReader {
     return first[0];
   }
 
-  /** Passes runs from the first that ends at or after an id, until {@code wanted} returns false. */
+  /**  Visits the reserved runs, starting at the first that ends at or after an ID, until {@code wanted} returns false.
+ */
   void forEachReservedRun(Subject subject, long fromId, Predicate<Changes.ReservedRange> wanted) {
     SubjectState state = subject(subject);
     if (state == null) {
@@ -281,7 +284,7 @@ class RocksShardReader implements ShardReader {
     if (state == null) {
       return 1;
     }
-    // Log time never decreases, so a binary search finds the message. An id without a message
+    // Log time never decreases, so a binary search finds the message. An ID without a message
     // counts as the next message.
     byte[] end = Rows.after(Rows.MESSAGE, state.number());
     long low = state.firstId();
@@ -335,7 +338,8 @@ class RocksShardReader implements ShardReader {
   List<BacklogRange> backlog(long afterIndex, Predicate<BacklogRange> wanted) {
     List<BacklogRange> found = new ArrayList<>();
     Map<Long, Subject> names = new HashMap<>();
-    // Not from the start of the table, which would step over every row removed so far.
+    // Do not scan from the start of the table, which would step over the tombstone of every row
+    // removed so far.
     long first = Math.max(afterIndex, archive().archivedIndex()) + 1;
     store.db.scan(
         store.db.rows,

@@ -34,23 +34,16 @@ import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * One replica's copy of a shard on this node's disk: a RocksDB database of its own, whose content
- * {@link Rows} describes. Each log entry is one write batch. The Raft log is the write-ahead log:
- * after a crash, it restores what the store has lost, from {@link #appliedIndex()} on.
- *
- * <p>{@link #write} and {@link #view} are only for the shard's apply thread; {@link #reader()} and
- * {@link #checkpoint} are for any thread.
+/**  One replica's copy of a shard on this node's disk: a dedicated RocksDB database, whose content {@link Rows} describes. Each log entry is one write batch. The Raft log is the write-ahead log: after a crash, it restores what the store has lost, from {@link #appliedIndex()} on. 
+ * <p>{@link #write} and {@link #view} are confined to the shard's apply thread; {@link #reader()} and {@link #checkpoint} are thread-safe.
  */
 public final class RocksShardStore implements AutoCloseable {
-  /**
-   * From this many messages on, they are deleted as a range; fewer are deleted one by one. A range
-   * slows every read of its files down a little, but is a single row for all messages that an
-   * archiver moves at a time.
-   */
+  /**  Minimum number of messages for a range delete; fewer are deleted individually. A range tombstone slightly slows every read of its files, but covers all messages of an archiver step with a single row.
+ */
   private static final int MIN_RANGE_MESSAGES = 16;
 
-  /** The size marks of so many bytes of messages are deleted as a range, too. */
+  /**  Minimum size of removed messages for which their size marks are also range-deleted.
+ */
   private static final long MIN_RANGE_MARKED_BYTES = 64L << 20;
 
   /**
@@ -76,8 +69,8 @@ public final class RocksShardStore implements AutoCloseable {
 
   final SettingsRows settings;
 
-  // Where to search for the next expired rows: all earlier ones were removed, and new ones are
-  // never older. From the start of the table, each search would step over every row removed so far.
+  // The start key for the next scan for expired rows. All earlier rows have been removed, and new
+  // rows never sort earlier. Scanning from the start of the table would step over every tombstone.
   volatile byte[] nextExpires = {Rows.EXPIRES};
   volatile byte[] nextForgets = {Rows.FORGETS};
 
@@ -133,7 +126,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /** Returns the state that the next entry finds. */
+  /**  Returns the state against which the next entry is applied.
+ */
   public ShardView view() {
     return view;
   }
@@ -142,17 +136,20 @@ public final class RocksShardStore implements AutoCloseable {
     return reader;
   }
 
-  /** Returns the log index of the last entry in this store, in memory or on disk; -1 if none. */
+  /**  Returns the log index of the last entry in this store, in memory or on disk, or -1 if none.
+ */
   public long appliedIndex() {
     return position.logIndex();
   }
 
-  /** Returns the Raft term of that entry; 0 if none. */
+  /**  Returns the Raft term of the last entry, or 0 if none.
+ */
   public long appliedTerm() {
     return position.term();
   }
 
-  /** Applies one entry's changes, all or none. After a failed write, it accepts no more. */
+  /**  Applies one entry's changes atomically. After a failed write, the store rejects further writes.
+ */
   public void write(Changes changes) {
     if (failed) {
       throw db.problem("failed before and accepts no more writes");
@@ -161,8 +158,8 @@ public final class RocksShardStore implements AutoCloseable {
       throw new IllegalStateException(
           "log entry " + changes.logIndex() + " is applied already, up to " + appliedIndex());
     }
-    // Before the messages leave the store: a reader that misses a message must learn that it is
-    // archived. Everything else in a subject's new state becomes visible after the write.
+    // Done before the messages leave the store: a reader that misses a message must learn that it
+    // is archived. Everything else in a subject's new state becomes visible after the write.
     moved(changes).forEach(subjects::archived);
     // A reader that sees the entry must also see that it has split the shard.
     split = Objects.requireNonNullElse(changes.split(), split);
@@ -173,7 +170,8 @@ public final class RocksShardStore implements AutoCloseable {
           return changes;
         });
     passOver(changes.expiredMessages(), changes.expiredKeys());
-    // Before the states: a reader of a message must see the settings under which it was published.
+    // Update the settings before the states: a reader of a message must see the settings under
+    // which it was published.
     changes.kept().settings().forEach(settings::remember);
     retention = Objects.requireNonNullElse(changes.kept().policies(), retention);
     subjects.putAll(changes.subjects());
@@ -217,7 +215,8 @@ public final class RocksShardStore implements AutoCloseable {
           batch.delete(Rows.numbers(Rows.NAME, state.number()));
           continue;
         }
-        // With archived runs, the recent states are no longer those before this entry.
+        // If the entry archives runs, the cached states no longer reflect the state before the
+        // entry.
         if (!changes.archived().isEmpty() || !subjectRows.mayLag(entry.getKey(), state)) {
           batch.put(Rows.subjectKey(entry.getKey().name()), Rows.subjectValue(state));
         }
@@ -313,7 +312,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /** Returns whether a subject existed before its change. Mostly, its new state tells. */
+  /**  Returns whether a subject existed before its change. This can usually be derived from its new state.
+ */
   private boolean existed(Subject subject, SubjectState changed, long nowMillis) {
     if (changed.number() > position.lastSubjectNumber()) {
       return false;
@@ -332,7 +332,8 @@ public final class RocksShardStore implements AutoCloseable {
                 && message.expiresAtMillis() - changes.timeMillis() <= MAX_LOCAL_EXPIRY_MILLIS));
   }
 
-  /** Returns the archived runs that leave the store at once, as they do below feature level 3. */
+  /**  Returns the archived runs that leave the store immediately, as they do below feature level 3.
+ */
   static List<BacklogRange> moved(Changes changes) {
     return changes.archived().isEmpty()
         ? List.of()
@@ -404,9 +405,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /**
-   * Deletes the reserved runs of forgotten subjects. Mostly, one search shows that none has any.
-   */
+  /**  Deletes the reserved runs of forgotten subjects. Usually a single seek shows that there are none.
+ */
   private void deleteReservedRuns(WriteBatch batch, Changes changes) throws RocksDBException {
     long[] numbers =
         changes.kept().forgotten().stream()
@@ -454,7 +454,8 @@ public final class RocksShardStore implements AutoCloseable {
     }
   }
 
-  /** Deletes rows one by one; there are few of them, even if the run of ids is long. */
+  /**  Deletes rows one by one; there are few of them, even if the run of IDs is long.
+ */
   private void deleteEach(
       WriteBatch batch, ColumnFamilyHandle family, byte tag, Changes.RemovedRange run)
       throws RocksDBException {
@@ -532,33 +533,31 @@ public final class RocksShardStore implements AutoCloseable {
     db.checkpoint(directory);
   }
 
-  /**
-   * Frees the disk space of what was deleted, if the store has been some megabytes smaller for the
-   * last few calls. Call it every second, on one thread. Blocks while it rewrites files; entries
-   * are applied meanwhile. A checkpoint keeps the files that it links to.
-   *
-   * @param urgent whether the disk is short of space: then at once, also if the store has not
-   *     shrunk, and at a higher cost
-   * @param roomBytes stops after it has written about so many bytes; the next call continues
-   * @return whether there was anything to do
-   */
+  /**  Reclaims the disk space of deleted data, if the store has been a few megabytes smaller for the last few calls. Must be called every second, on one thread. Blocks while it rewrites files; entries are applied meanwhile. A checkpoint keeps the files that it links to.
+ * @param urgent whether the disk is short of space, in which case compaction starts immediately, even if the store has not shrunk, and at a higher cost
+ * @param roomBytes stops after it has written about this many bytes; the next call continues
+ * @return whether there was anything to do
+ */
   public boolean compact(boolean urgent, long roomBytes) {
     return garbage.compact(urgent, roomBytes);
   }
 
-  /** Writes the buffers to files unless they are nearly empty, so that a checkpoint is quick. */
+  /**  Flushes the write buffers unless they are nearly empty, so that a checkpoint is quick.
+ */
   public void flushIfWorthwhile() {
     if (db.bufferedBytes() >= StoreBudget.MIN_WRITE_BUFFER_BYTES) {
       db.flush();
     }
   }
 
-  /** Returns whether a file could not be written; the store must then be opened again. */
+  /**  Returns whether a file write has failed, in which case the store must be reopened.
+ */
   public boolean hasFailed() {
     return db.hasFailed();
   }
 
-  /** Returns the bytes on disk, roughly. */
+  /**  Returns the approximate size on disk.
+ */
   public long diskBytes() {
     return db.bytes();
   }
@@ -581,7 +580,8 @@ public final class RocksShardStore implements AutoCloseable {
     return name;
   }
 
-  /** Returns the subject that has a number; null if it was forgotten. */
+  /**  Returns the subject with the given number, or null if it was forgotten.
+ */
   @Nullable Subject nameIfKnown(long number) {
     byte[] name = db.get(Rows.numbers(Rows.NAME, number));
     return name == null ? null : Subject.accepted(new String(name, StandardCharsets.UTF_8));

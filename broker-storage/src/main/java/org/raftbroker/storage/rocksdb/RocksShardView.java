@@ -22,9 +22,11 @@ import org.raftbroker.storage.ShardView.ExpiringKeys;
 import org.raftbroker.storage.ShardView.ExpiringMessage;
 import org.raftbroker.storage.SubjectState;
 
-/** The state of a shard as the next entry finds it. Only used on the apply thread. */
+/**  The shard state against which the next entry is applied. Confined to the apply thread.
+ */
 final class RocksShardView extends RocksShardReader implements ShardView {
-  /** Subjects from which one entry removes messages. Must not differ between replicas. */
+  /**  Maximum number of subjects from which one entry removes messages. Must be identical on all replicas.
+ */
   private static final int MAX_REMOVAL_SUBJECTS = 16_384;
 
   RocksShardView(RocksShardStore store) {
@@ -156,7 +158,7 @@ final class RocksShardView extends RocksShardReader implements ShardView {
       }
       SubjectState state = known.state();
       if (state.removableId() >= state.lastId()) {
-        // Nothing is kept, so the state has the sums, and no message must be read.
+        // Nothing is retained, so the state provides the totals, and no message needs to be read.
         runs.add(
             new Changes.RemovedRange(
                 known.subject(),

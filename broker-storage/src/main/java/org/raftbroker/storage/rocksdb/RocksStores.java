@@ -33,14 +33,8 @@ import org.rocksdb.RocksObject;
 import org.rocksdb.SstFileReader;
 import org.rocksdb.WriteBufferManager;
 
-/**
- * Opens the stores of a node's shards, creates stores from checkpoints, and holds what the stores
- * share: memory for reading and for writing. Close it after its stores. Any thread.
- *
- * <p>Options that decide safety: RocksDB's own write-ahead log is off, because the Raft log
- * replaces it (see {@link RocksShardStore}); files of all families are written together, so that
- * none is behind the position; checksums are verified on every read; paranoid checks refuse a
- * damaged file when a store is opened.
+/**  Opens the stores of a node's shards, creates stores from checkpoints, and holds their shared block cache and write buffer memory. Must be closed after its stores. Thread-safe. 
+ * <p>Safety-critical options: RocksDB's own write-ahead log is off, because the Raft log replaces it (see {@link RocksShardStore}); all column families are flushed atomically, so that none is behind the applied position; checksums are verified on every read; paranoid checks reject a corrupt file when a store is opened.
  */
 public final class RocksStores implements AutoCloseable {
   /** Files of a checkpoint that must be copied, because the store changes or replaces them. */
@@ -49,20 +43,16 @@ public final class RocksStores implements AutoCloseable {
   private static final long MAX_FILE_BYTES = 64L << 20;
   private static final long MAX_BYTES_PER_SECOND = 1L << 40;
 
-  /**
-   * How many new files are merged at a time. New files overlap if messages arrive on many subjects.
-   * With a higher number, the files below them are rewritten less often, but a read may have to
-   * look into more files.
-   */
+  /**  The number of level-0 files that are compacted together. These files overlap if messages arrive on many subjects. A higher number rewrites the lower levels less often, but a read may have to check more files.
+ */
   private static final int MERGED_FILES = 16;
 
-  /** The same for the other rows. A new idempotency key is searched in each of these files. */
+  /**  The number of level-0 files for non-message rows. Each new idempotency key is looked up in all of these files.
+ */
   private static final int MERGED_ROW_FILES = 4;
 
-  /**
-   * Threads that write and merge files, for all stores together: half of the processors, because
-   * publishing needs the rest, but at least one to write while another one merges.
-   */
+  /**  The number of flush and compaction threads, shared by all stores. Uses half of the CPUs, because publishing needs the rest, but at least two threads, so that a flush can run during a compaction.
+ */
   private static final int BACKGROUND_THREADS =
       Math.max(2, Math.min(Runtime.getRuntime().availableProcessors() / 2, 8));
 
@@ -79,18 +69,16 @@ public final class RocksStores implements AutoCloseable {
   private final ColumnFamilyOptions rowOptions;
   private final StoreBudget budget;
 
-  /** Creates what stores on a large disk share. */
+  /**  Creates the shared resources for stores on a large disk.
+ */
   public RocksStores(StoreConfig config, int shards) {
     this(config, shards, Long.MAX_VALUE, Long.MAX_VALUE);
   }
 
-  /**
-   * Creates what stores on a small disk share.
-   *
-   * @param journalBytes most disk space for the journal of each store
-   * @param mergeBytes disk space that one merge of files may need in addition to the files. Less
-   *     than a gigabyte makes buffers and files smaller, and writing slower
-   */
+  /**  Creates the shared resources for stores on a small disk.
+ * @param journalBytes maximum disk space for each store's journal
+ * @param mergeBytes the temporary disk space that one compaction may use. Values below a gigabyte result in smaller buffers and files, and slower writes
+ */
   public RocksStores(StoreConfig config, int shards, long journalBytes, long mergeBytes) {
 
     long bufferBytes =
@@ -107,7 +95,7 @@ public final class RocksStores implements AutoCloseable {
     writeBufferAccount = new LRUCache(bufferBytes);
     writeBuffers = new WriteBufferManager(bufferBytes, writeBufferAccount);
     filter = new BloomFilter(10);
-    // The files that a merge replaces stay until the next snapshot, up to a second later.
+    // The files that a compaction replaces stay until the next snapshot, up to a second later.
     writeRate = new RateLimiter(Math.min(mergeBytes, MAX_BYTES_PER_SECOND));
     Env.getDefault().setBackgroundThreads(BACKGROUND_THREADS);
     options =
@@ -120,14 +108,14 @@ public final class RocksStores implements AutoCloseable {
             .setRateLimiter(writeRate)
             .setMaxBackgroundJobs(BACKGROUND_THREADS)
             .setMaxOpenFiles(512)
-            // In small parts, so that the fsync of a log does not wait for a whole file.
+            // Sync incrementally, so that a Raft log fsync does not wait for a whole SST file.
             .setBytesPerSync(1 << 20)
             .setKeepLogFileNum(2)
             .setMaxLogFileSize(1 << 20)
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
             .setStatsDumpPeriodSec(0);
     long writeBufferBytes = budget.writeBufferBytes();
-    // New files are merged with a level of twice their size.
+    // Level-0 files are compacted into a level of twice their size.
     int mergedFiles = (int) Math.max(2, Math.min(mergeBytes / 3 / writeBufferBytes, MERGED_FILES));
     messageOptions =
         ColumnFamilyOptions.getColumnFamilyOptionsFromProps(inRows())
@@ -137,25 +125,27 @@ public final class RocksStores implements AutoCloseable {
             .setLevel0FileNumCompactionTrigger(mergedFiles)
             .setLevel0SlowdownWritesTrigger(2 * mergedFiles)
             .setLevel0StopWritesTrigger(3 * mergedFiles)
-            // This level is rewritten each time that new files are merged into it, so it should not
-            // be much larger than all of them together.
+            // The base level is rewritten by every level-0 compaction, so it should not be much
+            // larger than all level-0 files together.
             .setMaxBytesForLevelBase(2L * mergedFiles * writeBufferBytes)
-            // Further down, a file is merged with about ten of the next level.
+            // At lower levels, a file is compacted with about ten files of the next level.
             .setTargetFileSizeBase(Math.min(mergeBytes / 12, MAX_FILE_BYTES))
             .setMaxCompactionBytes(Math.min(mergeBytes, 25 * MAX_FILE_BYTES))
-            // The same for all levels, so that a file that overlaps no other moves down unchanged.
-            // RocksDB stores blocks uncompressed if compression does not make them smaller.
+            // Use the same compression for all levels, so that a file that overlaps no other moves
+            // down unchanged. RocksDB stores blocks uncompressed if compression does not make them
+            // smaller.
             .setCompressionType(CompressionType.LZ4_COMPRESSION)
             .setTableFormatConfig(
                 new BlockBasedTableConfig()
                     .setBlockCache(blockCache)
                     .setBlockSize(16 * 1024)
-                    // Not pinned for new files, although that is often advised: they would stay
-                    // pinned when they move down, and finally fill the whole cache.
+                    // Index and filter blocks are not pinned for level-0 files, although that is
+                    // often advised: they would stay pinned when the files move down, and
+                    // eventually fill the whole cache.
                     .setCacheIndexAndFilterBlocks(true)
-                    // In small parts, of which a read needs one for each level. As one block, the
-                    // filter of a large file would not fit into the cache, and each look-up of a
-                    // new idempotency key would read all of it.
+                    // Partition indexes and filters, so that a read needs one small partition per
+                    // level. As one block, the filter of a large file would not fit into the cache,
+                    // and each lookup of a new idempotency key would read all of it.
                     .setIndexType(IndexType.kTwoLevelIndexSearch)
                     .setPartitionFilters(true)
                     .setMetadataBlockSize(4 * 1024)
@@ -171,10 +161,8 @@ public final class RocksStores implements AutoCloseable {
             .setMemtablePrefixBloomSizeRatio(0.01);
   }
 
-  /**
-   * Returns a setting that makes a write buffer remember where a subject's last row is, because a
-   * new row mostly comes after it. RocksDB's API for Java has this setting only as text.
-   */
+  /**  Returns an option that makes the memtable keep an insert hint per subject, because a new row usually follows the subject's last row. RocksDB's Java API exposes this option only as a string.
+ */
   private static Properties inRows() {
     Properties hints = new Properties();
     hints.setProperty(
@@ -207,12 +195,13 @@ public final class RocksStores implements AutoCloseable {
     }
   }
 
-  /** Opens or creates a store; fails if it is damaged, or held by another process. */
+  /**  Opens or creates a store; fails if it is corrupt, or locked by another process.
+ */
   public RocksShardStore open(Path directory) {
     try {
       Files.createDirectories(directory);
       if (!exists(directory) && !tables(directory).isEmpty()) {
-        // RocksDB would create an empty store here, and delete the tables.
+        // RocksDB would create an empty store here, and delete the SST files.
         throw new StoreException(
             "cannot open the store in "
                 + directory
@@ -233,7 +222,7 @@ public final class RocksStores implements AutoCloseable {
       try {
         return new RocksShardStore(database, budget);
       } catch (RuntimeException | Error e) {
-        database.close(); // or the directory would stay locked by this process
+        database.close(); // otherwise this process would keep the directory locked
         throw e;
       }
     } catch (RocksDBException e) {
@@ -268,15 +257,10 @@ public final class RocksStores implements AutoCloseable {
     return Files.exists(directory.resolve("CURRENT"));
   }
 
-  /**
-   * Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}).
-   * Links table files, which never change, and copies the others. The directory appears complete
-   * and durable, or not at all.
-   *
-   * @param directory must not exist, and must be on the checkpoint's file system
-   * @throws IOException if it cannot be created; the unfinished part stays beside it under another
-   *     name, and the next call removes it
-   */
+  /**  Creates a store at {@code directory} from a checkpoint ({@link RocksShardStore#checkpoint}). Hard-links the immutable SST files, and copies the others. The directory appears complete and durable, or not at all.
+ * @param directory must not exist, and must be on the checkpoint's file system
+ * @throws IOException if it cannot be created; the unfinished part stays beside it under another name, and the next call removes it
+ */
   public void restore(Path checkpoint, Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent == null || Files.exists(directory)) {
@@ -303,7 +287,8 @@ public final class RocksStores implements AutoCloseable {
     sync(parent);
   }
 
-  /** Returns the files of a store or checkpoint that have its content and never change. */
+  /**  Returns the immutable SST files of a store or checkpoint.
+ */
   public List<Path> tables(Path directory) throws IOException {
     return files(directory).stream().filter(RocksStores::isTable).sorted().toList();
   }
@@ -312,12 +297,9 @@ public final class RocksStores implements AutoCloseable {
     return file.getFileName().toString().endsWith(".sst");
   }
 
-  /**
-   * Reads a whole table and compares its checksums. Does not fail if the table was deleted
-   * meanwhile, because it is then no longer part of the store.
-   *
-   * @throws StoreException if it is not what was written, or cannot be read
-   */
+  /**  Reads a whole SST file and verifies its checksums. Does not fail if the file was deleted meanwhile, because it is then no longer part of the store.
+ * @throws StoreException if it is corrupt or unreadable
+ */
   public void verify(Path table) {
     try (Options tableOptions = new Options();
         SstFileReader reader = new SstFileReader(tableOptions)) {
@@ -345,7 +327,8 @@ public final class RocksStores implements AutoCloseable {
     }
   }
 
-  /** Makes a file's content, or a directory's entries, survive a power failure. */
+  /**  Fsyncs a file or a directory.
+ */
   private static void sync(Path path) throws IOException {
     try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
       channel.force(true);

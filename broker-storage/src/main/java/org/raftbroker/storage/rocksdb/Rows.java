@@ -28,12 +28,12 @@ import org.raftbroker.storage.SubjectState.Stored;
 import org.raftbroker.storage.VersionedMap;
 
 /**
- * Keys and values of the store. The first byte of a key says what kind of row it is; numbers are
- * big-endian, so that key order is number order.
+ * Encodes the keys and values of the store. The first byte of a key identifies the row type; numbers are
+ * big-endian, so that key order matches numeric order.
  *
  * <p>Messages have a column family of their own, because they arrive in key order. So their files
  * overlap little or not at all, and RocksDB moves them from level to level instead of rewriting
- * them. In one family with rows that change all the time, each message was written several times.
+ * them. In a column family shared with frequently updated rows, each message was written several times.
  *
  * <pre>
  * P                                    position: level, term, log index, log time, last subject number, archive, subjects
@@ -41,34 +41,34 @@ import org.raftbroker.storage.VersionedMap;
  * S subject                            subject state, perhaps without its last messages: {@link SubjectRows}
  * N number                             subject name
  * G number                             settings of a subject, if it has any
- * V number id                          size mark: bytes of all frames of the subject up to this id
+ * V number id                          size mark: bytes of all frames of the subject up to this ID
  * D number                             (empty) the subject has unreadable messages to remove
- * T number                             up to which id messages may outlive the maximum age
+ * T number                             the ID up to which messages may outlive the maximum age
  * M number id                          message frame
  * R number fromId                      toId of a reserved run
  * X expiresAt number id                frame size of a message that expires, or 0 for an evicted range
  * B logIndex number fromId             toId, messages, bytes of a run that is not archived yet; name of a forgotten subject
  * A number fromId                      toId, expiry window, skipped: messages that only the archive has
  * a heldSince number                   (empty) the subject has unreadable messages in the archive
- * K number beginning                   idempotency keys that share a row: {@link KeyRow}; number 0: of all subjects
- * L time number beginning              (empty) when some of these keys must be forgotten
+ * K number prefix                      idempotency keys that share a row: {@link KeyRow}; number 0: shared by all subjects
+ * L time number prefix                 (empty) when some of these keys expire
  * O origin slot                        sequence, log time, outcome; a slot is the sequence modulo the window
- * J time logIndex                      the ids that an entry gave to messages: {@link Journal}
- * H                                    from where on the journal is complete
+ * J time logIndex                      the IDs that an entry assigned to messages: {@link Journal}
+ * H                                    the position from which the journal is complete
  * Q name                               group
  * U epoch subject                      cursor of a group, unless a delta has a newer one
  * W logIndex                           delta: the cursors that an entry changed: {@link DeltaRows}
  * d epoch subject                      bucket and time of a subject with pending work, unless a delta has newer ones
  * w logIndex                           delta: the pending work that an entry changed
- * i epoch bucket dueAt subject         (empty) the index of pending work: {@link PendingRows}
+ * i epoch bucket dueAt subject         (empty) the pending-work index: {@link PendingRows}
  * s epoch session                      generation of a worker that may hold leases
  * r epoch subject 0 id                 frame of a dead letter that was resent and is not settled
  * Y epoch subject 0 id                 why the last attempt of an unsettled message failed
  * E groupId subject 0 id               dead letter, without its content
  * F groupId subject 0 id               its body and headers
  * p                                    retention policies, and the floors of forgotten subjects
- * h                                    the last split: shard, modulus, log index, confirmed, how far it is pruned
- * Z                                    what is deleted but not compacted yet: {@link Garbage}
+ * h                                    the last split: shard, modulus, log index, confirmed, pruning progress
+ * Z                                    deleted data that awaits compaction: {@link Garbage}
  * </pre>
  */
 final class Rows {
@@ -151,10 +151,10 @@ final class Rows {
         names.length == 2 ? new SplitState.Pruned(names[0], names[1], id) : null);
   }
 
-  /**
-   * @param level the feature level; it comes first, because it decides how to read the rest
-   * @param subjects how many exist
-   */
+  /** 
+ * @param level the feature level; it comes first, because it decides how to read the rest
+ * @param subjects the number of existing subjects
+ */
   record Position(
       int level,
       long term,
@@ -214,7 +214,8 @@ final class Rows {
     }
   }
 
-  /** Returns the key of a subject, or of all whose names have this beginning. */
+  /**  Returns a subject's key, or the key prefix for a name prefix.
+ */
   static byte[] subjectKey(String name) {
     return numbersAndText(name, SUBJECT);
   }
@@ -370,7 +371,7 @@ final class Rows {
         long previous = 0;
         for (int i = 0; i < outcome.size(); i++) {
           out.writeSInt64NoTag(
-              outcome.id(i) - previous); // neighbours are close: one byte each, mostly
+              outcome.id(i) - previous); // deltas are small, usually one byte each
           previous = outcome.id(i);
         }
         List<Integer> reused = outcome.keyReused();

@@ -8,23 +8,23 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectSettings;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * The settings of subjects. Each publish needs them, so they are in memory as far as they fit. Only
- * the apply thread writes; any thread may read.
+/**  Stores subject settings. Each publish needs them, so they are cached in memory up to a size limit. Only the apply thread writes; any thread may read.
  */
 final class SettingsRows {
-  /** Heap bytes of settings, their subject and their place in the map, without the name. */
+  /**  Heap usage of the settings, their subject and their map entry, excluding the name.
+ */
   private static final int SETTINGS_BYTES = 200;
 
   private final SubjectRows subjects;
   private final LongSupplier maxBytes;
   private final Map<Subject, SubjectSettings> known = new ConcurrentHashMap<>();
 
-  // Whether some settings, and some with a largest body, did not fit since the store was opened.
+  // Whether any settings, and any settings with a body size limit, have overflowed the cache since
+  // the store was opened.
   private volatile boolean lacksSettings;
   private volatile boolean lacksBodyLimits;
 
-  // Only touched on the apply thread.
+  // Confined to the apply thread.
   private long bytes;
 
   /**
@@ -47,7 +47,8 @@ final class SettingsRows {
     return row == null ? SubjectSettings.DEFAULT : Rows.settings(row);
   }
 
-  /** Returns a subject's largest body, or 0 for none; empty if only the disk can tell. */
+  /**  Returns the subject's maximum body size (0 for no limit), or empty if a disk read is required.
+ */
   OptionalInt maxBodyBytesInMemory(Subject subject) {
     SubjectSettings inMemory = known.get(subject);
     if (inMemory != null) {
@@ -56,7 +57,8 @@ final class SettingsRows {
     return lacksBodyLimits ? OptionalInt.empty() : OptionalInt.of(0);
   }
 
-  /** Records the settings that a subject's row has now. */
+  /**  Caches a subject's current settings.
+ */
   void remember(Subject subject, SubjectSettings settings) {
     int taken = SETTINGS_BYTES + subject.name().length();
     if (settings.equals(SubjectSettings.DEFAULT)) {

@@ -7,17 +7,17 @@ import org.raftbroker.message.MessageFrame;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * The states of subjects on disk. The row of a busy subject lags a few messages behind, and a read
- * adds them. Otherwise, a load on many subjects would write two rows for each message. Any thread.
+/**  Stores subject states. The row of a busy subject lags a few messages behind, and a read adds the missing messages to the state. Otherwise, a load on many subjects would write two rows per message. Thread-safe.
  */
 record SubjectRows(Database db, RecentSubjects recent) {
-  /** A row lags by fewer messages. With fewer ids than this, it never lags and is read at once. */
+  /**  An exclusive upper bound on a row's lag, in messages. The row of a subject with fewer IDs never lags, and needs only one read.
+ */
   private static final int LAG_MESSAGES = 16;
 
   private static final int LAG_BYTES = 32 * 1024;
 
-  /** Returns whether a subject's new state can be read without writing its row. */
+  /**  Returns whether a subject's new state can be reconstructed without writing its row.
+ */
   boolean mayLag(Subject subject, SubjectState changed) {
     SubjectState before = recent.get(subject);
     return before != null
@@ -27,7 +27,8 @@ record SubjectRows(Database db, RecentSubjects recent) {
         && changed.onlyAppendsTo(before);
   }
 
-  /** Returns a subject's current state; null if it has none. */
+  /**  Returns a subject's current state, or null if it has none.
+ */
   @Nullable SubjectState get(Subject subject) {
     SubjectState known = recent.get(subject);
     if (known != null) {
@@ -37,9 +38,8 @@ record SubjectRows(Database db, RecentSubjects recent) {
     return row == null ? null : complete(subject, row);
   }
 
-  /**
-   * Returns a state that may lack the last messages, with one read at most; null if there is none.
-   */
+  /**  Returns a state that may lack the last messages, with one read at most, or null if there is none.
+ */
   @Nullable SubjectState lagging(Subject subject) {
     SubjectState known = recent.get(subject);
     byte[] row = known == null ? db.get(Rows.subjectKey(subject.name())) : null;
@@ -63,7 +63,7 @@ record SubjectRows(Database db, RecentSubjects recent) {
     // If some of these messages were removed meanwhile, the row was written, too.
     return Arrays.equals(row, db.get(Rows.subjectKey(subject.name())))
         ? state
-        : Objects.requireNonNullElse(get(subject), state); // it may just have been forgotten
+        : Objects.requireNonNullElse(get(subject), state); // the subject may just have been forgotten
   }
 
   private byte @Nullable [] frameAfter(SubjectState state) {

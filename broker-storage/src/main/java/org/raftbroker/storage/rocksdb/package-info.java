@@ -1,4 +1,5 @@
-/** The embedded store: one RocksDB for each shard. The only package that imports RocksDB. */
+/**  The embedded store: one RocksDB per shard. The only package that imports RocksDB.
+ */
 @NullMarked
 package org.raftbroker.storage.rocksdb;
 

@@ -60,7 +60,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void messagesOfEveryShapeComeBackAsTheyWereWritten() {
+  void messagesOfEveryShapeRoundTrip() {
     RandomMessages.forEachSeed(
         20,
         random -> {
@@ -100,7 +100,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void thereIsNothingWhereNothingWasWritten() {
+  void readingUnwrittenIdsReturnsNothing() {
     Subject subject = new Subject("empty");
 
     assertThat(messageOrNull(subject, 1)).isNull();
@@ -110,7 +110,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void writingAgainChangesNothing() {
+  void writesAreIdempotent() {
     Subject subject = new Subject("again");
     List<StoredMessage> written = messages(subject, 1, 2_000);
 
@@ -159,7 +159,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void removalOfEverythingLeavesNoRestAndMayBeAskedForAgain() {
+  void fullRemovalLeavesNoRowsAndIsIdempotent() {
     Subject subject = new Subject("emptied");
     List<StoredMessage> written = new ArrayList<>(messages(subject, 1, 1_500));
     written.set(1_399, message(subject, 1_400, 1_400, NEVER, LARGE));
@@ -167,7 +167,7 @@ final class CassandraArchiveTest {
 
     assertThat(removeAll(subject, 1, 1_500)).isEqualTo(1_500);
     assertThat(removeAll(subject, 1, 1_500)).isEqualTo(1_500);
-    write(written); // from a replaced leader that does not know it yet
+    write(written); // from a stale leader
 
     assertSame(read(subject, 1, 1_500, ALL), List.of(), 1_500);
     assertThat(count("large_frames", "emptied", "id = 1400")).isZero();
@@ -175,7 +175,8 @@ final class CassandraArchiveTest {
     assertSame(read(subject, 1, 2_000, ALL), messages(subject, 1_501, 1_502), 2_000);
   }
 
-  /** With time-window compaction, deleting old messages never freed their disk space. */
+  /**  Regression test: with time-window compaction, deleting old messages never freed their disk space.
+ */
   @Test
   void migratesToLeveledCompactionAtLevelThree(CassandraServer server) {
     CassandraConfig own = server.config();
@@ -268,7 +269,8 @@ final class CassandraArchiveTest {
     }
   }
 
-  /** A broker that first met one of three nodes used to create a keyspace with one replica. */
+  /**  A broker that initially saw only one of three nodes used to create a keyspace with one replica.
+ */
   @Test
   void neverGuessesALowerReplicationFactor(CassandraServer server) {
     var three = new KeyspaceOwner("ours", KeyspaceOwner.Claim.OPTIONAL, 3);
@@ -340,7 +342,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void removalStepsOverHolesOfAnySize() {
+  void removalSkipsGapsOfAnySize() {
     Subject subject = new Subject("removed.holes");
     write(messages(subject, 5, 5));
     write(messages(subject, 7_000_000_000_000L, 7_000_000_000_000L));
@@ -350,7 +352,8 @@ final class CassandraArchiveTest {
     assertSame(read(subject, 1, 8_000_000_000_000L, ALL), List.of(), 8_000_000_000_000L);
   }
 
-  /** Removes messages in several calls, like the archiver, and returns the last removed id. */
+  /**  Removes messages in several calls, like the archiver, and returns the last removed ID.
+ */
   private static long removeAll(Subject subject, long fromId, long toId) {
     long removed = fromId - 1;
     while (removed < toId) {
@@ -383,7 +386,7 @@ final class CassandraArchiveTest {
         Buckets.PART_BYTES + 100,
         LARGE
       })
-  void frameOfAnySizeComesBackWhole(int bodyBytes) {
+  void framesOfAnySizeRoundTrip(int bodyBytes) {
     Subject subject = new Subject("large.b" + bodyBytes);
     List<StoredMessage> written =
         List.of(
@@ -400,7 +403,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void largeFrameWithoutAPartIsAFailureAndNotAMessage() {
+  void readFailsIfLargeFrameIsMissingAPart() {
     Subject subject = new Subject("damaged");
     write(List.of(message(subject, 1, 1, NEVER, LARGE)));
     session.execute(
@@ -417,7 +420,7 @@ final class CassandraArchiveTest {
   /** A row without a frame used to be served as an empty message, and blocked its own repair. */
   @ParameterizedTest
   @ValueSource(strings = {"null", "0xffff"})
-  void aRowWithoutAValidFrameIsDamaged(String frame) {
+  void rowWithoutValidFrameIsCorrupt(String frame) {
     Subject subject = new Subject("frame." + frame);
     write(messages(subject, 1, 3));
 
@@ -447,12 +450,12 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void readGoesOverBucketsAndHolesOfAnySize() {
+  void readSpansBucketsAndGapsOfAnySize() {
     Subject subject = new Subject("holes");
     List<StoredMessage> written = new ArrayList<>();
-    written.addAll(messages(subject, 1_020, 1_030)); // across the end of a bucket
+    written.addAll(messages(subject, 1_020, 1_030)); // spans a bucket boundary
     written.addAll(messages(subject, 5_000, 5_001));
-    written.addAll(messages(subject, 16_777_215, 16_777_217)); // across the end of an epoch
+    written.addAll(messages(subject, 16_777_215, 16_777_217)); // spans an epoch boundary
     written.addAll(messages(subject, 1_000_000_000, 1_000_000_000));
     written.addAll(messages(subject, 7_000_000_000_000L, 7_000_000_000_001L));
 
@@ -471,7 +474,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void readStopsAtMaxBytesAndSaysHowFarItCame() {
+  void readStopsAtMaxBytesAndReportsItsEndPosition() {
     Subject subject = new Subject("bounded");
     List<StoredMessage> written = messages(subject, 1, 3_000);
     write(written);
@@ -489,7 +492,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void readsOneAfterTheOtherGiveEveryMessageOnce() {
+  void consecutiveReadsReturnEveryMessageOnce() {
     Subject subject = new Subject("replay");
     List<StoredMessage> written = new ArrayList<>();
     LongStream.rangeClosed(1, 10_000)
@@ -569,7 +572,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void messagePastItsTimeIsNotWritten() {
+  void doesNotWriteExpiredMessage() {
     Subject subject = new Subject("late");
     long now = System.currentTimeMillis();
 
@@ -587,7 +590,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void indexOutlivesShortLivesForTheLongest() throws InterruptedException {
+  void indexRowLivesAsLongAsLongestLivedMessage() throws InterruptedException {
     Subject subject = new Subject("lives");
     long now = System.currentTimeMillis();
     StoredMessage lasting = message(subject, 1_502, now, NEVER, 10);
@@ -621,7 +624,7 @@ final class CassandraArchiveTest {
         "--comment",
         "жук.中.😀"
       })
-  void subjectIsDataWhateverItsName(String name) {
+  void subjectNamesCannotInjectCql(String name) {
     Subject subject = new Subject(name);
     List<StoredMessage> written = messages(subject, 1, 10);
 
@@ -633,7 +636,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void subjectsDoNotMix() {
+  void subjectsAreIsolated() {
     List<StoredMessage> written = new ArrayList<>();
     for (int i = 0; i < 50; i++) {
       written.addAll(messages(new Subject("mix.s" + i), 1 + i, 20 + i));
@@ -648,7 +651,7 @@ final class CassandraArchiveTest {
   }
 
   @Test
-  void manyWritesAndReadsAtOnceAllSucceed() {
+  void concurrentWritesAndReadsSucceed() {
     List<CompletableFuture<?>> all = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       Subject subject = new Subject("load.s" + i);

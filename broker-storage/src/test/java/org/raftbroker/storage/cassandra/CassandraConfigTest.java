@@ -65,7 +65,7 @@ final class CassandraConfigTest {
     "passwordFile, p, username: is missing",
     "certFile, c, needs all of certFile",
   })
-  void valueThatCannotBeUsedIsAProblem(String key, String value, String problem) {
+  void reportsInvalidValue(String key, String value, String problem) {
     MapSection section = new MapSection(Map.of(key, value));
 
     CassandraConfig read = CassandraConfig.read(section);

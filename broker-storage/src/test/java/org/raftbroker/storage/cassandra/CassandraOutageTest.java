@@ -21,7 +21,8 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ArchiveException;
 import org.raftbroker.testservers.NeedsCassandra;
 
-/** Cassandra becomes unavailable and comes back, while the archive stays open. */
+/**  Tests a Cassandra outage and recovery while the archive stays open.
+ */
 @NeedsCassandra
 @ExtendWith(WithCassandra.class)
 @Tag("slow")
@@ -36,7 +37,7 @@ final class CassandraOutageTest {
   private static final List<StoredMessage> MORE = messages(ORDERS, 3_001, 3_100);
 
   @Test
-  void silentServerFailsRequestsInTimeAndAnswersThemLater(CassandraServer server) {
+  void requestsTimeOutWhileServerIsUnresponsiveAndSucceedAfterwards(CassandraServer server) {
     CassandraConfig config = server.config("silent", CassandraServer.LOGIN, TIMEOUT);
     try (CassandraArchive archive = server.archive(config)) {
       archive.write(WRITTEN, subject -> 1, 0).join();
@@ -60,7 +61,7 @@ final class CassandraOutageTest {
   }
 
   @Test
-  void serverThatIsDownIsFoundWhenItComesUpAndHasWhatItHad(CassandraServer server) {
+  void reconnectsToRestartedServerWithDataIntact(CassandraServer server) {
     CassandraConfig config = server.config("down", CassandraServer.LOGIN, TIMEOUT);
     try (CassandraArchive before = server.archive(config)) {
       before.write(WRITTEN, subject -> 1, 0).join();
@@ -87,7 +88,8 @@ final class CassandraOutageTest {
     }
   }
 
-  /** The driver only retried the address that it had connected to, until the broker restarted. */
+  /**  Regression test: the driver only retried the address that it had connected to, until the broker restarted.
+ */
   @Test
   void returnsToTheContactPointsWhenAllNodesHaveMoved(@TempDir Path directory) {
     List<CassandraSettings> places =

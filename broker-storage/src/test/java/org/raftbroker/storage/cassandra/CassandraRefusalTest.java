@@ -29,7 +29,8 @@ import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.SelfSigned;
 
-/** An archive that cannot be used says why, so that an operator knows what to do. */
+/**  Tests that an unusable archive reports actionable errors.
+ */
 @NeedsCassandra
 @ExtendWith(WithCassandra.class)
 @Tag("slow")
@@ -38,7 +39,7 @@ final class CassandraRefusalTest {
   private static final Subject ORDERS = new Subject("orders");
 
   @Test
-  void wrongPasswordIsSaidAndNotShown(CassandraServer server) {
+  void reportsWrongPasswordWithoutRevealingIt(CassandraServer server) {
     CassandraConfig wrong =
         server.config("refused", new Credentials("cassandra", Password.of("s3cret")), TIMEOUT);
 
@@ -79,13 +80,13 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void missingLoginIsSaid(CassandraServer server) {
+  void reportsMissingCredentials(CassandraServer server) {
     assertThat(awaitRefusal(server.config("refused", Credentials.NONE, TIMEOUT)))
         .contains("wants a login", "cassandra.username and cassandra.password");
   }
 
   @Test
-  void wrongDatacenterIsSaidWithThoseThatThereAre(CassandraServer server) {
+  void wrongDatacenterErrorListsAvailableDatacenters(CassandraServer server) {
     CassandraConfig right = server.config("shared", CassandraServer.LOGIN, TIMEOUT);
     CassandraConfig wrong =
         new CassandraConfig(
@@ -103,7 +104,7 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void newerTablesAreLeftAlone(CassandraServer server) {
+  void doesNotModifyNewerTables(CassandraServer server) {
     CassandraConfig config = server.config();
     server.archive(config).close();
     try (CqlSession session = server.session()) {
@@ -118,7 +119,7 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void tablesOfSomebodyElseAreLeftAlone(CassandraServer server) {
+  void doesNotModifyForeignTables(CassandraServer server) {
     CassandraConfig config = server.config();
     try (CqlSession session = server.session()) {
       session.execute(
@@ -132,7 +133,7 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void moreReplicasThanNodesIsSaid(CassandraServer server) {
+  void reportsReplicationFactorAboveNodeCount(CassandraServer server) {
     CassandraConfig free = server.config();
     CassandraConfig three =
         new CassandraConfig(
@@ -150,7 +151,7 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void serverThatIsNotThereIsSaid() throws IOException {
+  void reportsUnreachableServer() throws IOException {
     int port = PortBlock.onePort();
     CassandraConfig nowhere =
         new CassandraConfig(
@@ -168,7 +169,7 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void severalBrokersMayMakeTheTablesAtOnce(CassandraServer server) {
+  void brokersCanCreateTablesConcurrently(CassandraServer server) {
     CassandraConfig config = server.config();
     List<CassandraArchive> archives = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
@@ -187,7 +188,8 @@ final class CassandraRefusalTest {
     }
   }
 
-  /** A node used to create a mistyped keyspace, and then took all archived messages for expired. */
+  /**  A node used to create a mistyped keyspace, and then treated all archived messages as expired.
+ */
   @Test
   void reportsAMissingKeyspaceInsteadOfCreatingIt(CassandraServer server) {
     try (Scheduler scheduler = SystemScheduler.create("test", 1);
@@ -226,7 +228,7 @@ final class CassandraRefusalTest {
   }
 
   @Test
-  void closedArchiveSaysSo(CassandraServer server) {
+  void rejectsRequestsAfterClose(CassandraServer server) {
     CassandraArchive archive =
         server.archive(server.config("shared", CassandraServer.LOGIN, TIMEOUT));
     archive.close();

@@ -53,9 +53,8 @@ final class CassandraServer implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns the authority of the server's certificate. Skips the test if the server is a container.
-   */
+  /**  Returns the CA of the server's certificate. Skips the test if the server is a container.
+ */
   Path caFile() {
     assumeTrue(
         Files.exists(directory.resolve("cassandra.yaml")),
@@ -83,7 +82,7 @@ final class CassandraServer implements AutoCloseable {
   /** Returns a connected archive. */
   CassandraArchive archive(CassandraConfig config) {
     CassandraArchive archive = connect(config);
-    // The superuser exists only some seconds after the server has started.
+    // The superuser exists only a few seconds after the server has started.
     await().atMost(SLOW).untilAsserted(() -> assertThat(archive.create()).succeedsWithin(SLOW));
     return archive;
   }
@@ -126,7 +125,8 @@ final class CassandraServer implements AutoCloseable {
     server.start();
   }
 
-  /** Pauses the server: it keeps its connections, but answers nothing. */
+  /**  Pauses the server: it keeps its connections, but does not respond.
+ */
   void pause() {
     server.pause();
   }

@@ -12,7 +12,7 @@ final class IndexRowsTest {
   private final IndexRows rows = new IndexRows();
 
   @Test
-  void rowIsWrittenAgainOnlyForALongerLife() {
+  void rewritesRowOnlyToExtendItsLifetime() {
     assertThat(rows.covers(BUCKET, 10)).isFalse();
 
     rows.written(BUCKET, 10);
@@ -24,7 +24,7 @@ final class IndexRowsTest {
   }
 
   @Test
-  void bucketThatStaysOpenCostsFewWritesAndOutlivesItsMessagesByNoMoreThanThat() {
+  void longOpenBucketNeedsFewWritesAndHasBoundedExtraLifetime() {
     int writes = 0;
     long until = 0;
     for (long expiry = 1_000_000; expiry <= 1_100_000; expiry++) {
@@ -41,7 +41,7 @@ final class IndexRowsTest {
   }
 
   @Test
-  void rowThatNeverExpiresStaysSo() {
+  void nonExpiringRowNeverGainsAnExpiry() {
     rows.written(BUCKET, rows.life(BUCKET, 10));
     rows.written(BUCKET, rows.life(BUCKET, Lifetime.NEVER_MICROS));
 

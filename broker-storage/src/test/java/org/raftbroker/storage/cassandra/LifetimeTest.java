@@ -9,7 +9,7 @@ final class LifetimeTest {
   private static final long NOW = Instant.parse("2026-11-28T12:00:00Z").toEpochMilli();
 
   @Test
-  void rowIsThereAsLongAsItsMessageWhateverTheMomentOfTheWrite() {
+  void ttlCoversMessageLifetimeRegardlessOfWriteTime() {
     assertThat(Lifetime.ttlSeconds(NOW + 1, NOW)).isEqualTo(2);
     assertThat(Lifetime.ttlSeconds(NOW + 1_000, NOW)).isEqualTo(2);
     assertThat(Lifetime.ttlSeconds(NOW + 1_001, NOW)).isEqualTo(3);
@@ -17,13 +17,13 @@ final class LifetimeTest {
   }
 
   @Test
-  void whatNeverExpiresHasNoTtl() {
+  void nonExpiringMessageHasNoTtl() {
     assertThat(Lifetime.ttlSeconds(0, NOW)).isZero();
     assertThat(Lifetime.expiresAtMillis(Lifetime.expiryMicros(0))).isZero();
   }
 
   @Test
-  void lifeThatCassandraCannotSayIsNotCutShort() {
+  void doesNotTruncateLifetimeBeyondMaximumTtl() {
     long lastEnd = Instant.parse("2038-01-18T03:14:06Z").toEpochMilli();
 
     assertThat(Lifetime.ttlSeconds(lastEnd, NOW)).isPositive();
@@ -33,7 +33,7 @@ final class LifetimeTest {
   }
 
   @Test
-  void laterExpiryIsTheLargerNumberAndNeverTheLargest() {
+  void expiriesSortChronologicallyWithNoExpiryLast() {
     assertThat(Lifetime.expiryMicros(NOW)).isLessThan(Lifetime.expiryMicros(NOW + 1));
     assertThat(Lifetime.expiryMicros(Long.MAX_VALUE / 2)).isEqualTo(Lifetime.expiryMicros(0));
     assertThat(Lifetime.expiresAtMillis(Lifetime.expiryMicros(NOW))).isEqualTo(NOW);

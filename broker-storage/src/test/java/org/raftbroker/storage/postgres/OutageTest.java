@@ -28,9 +28,7 @@ import org.raftbroker.testservers.NeedsPostgres;
 import org.raftbroker.tls.SelfSigned;
 import org.slf4j.LoggerFactory;
 
-/**
- * The database is down, misconfigured, or refuses access. The catalog reports each case clearly,
- * and recovers by itself.
+/**  Tests that the catalog reports clear errors and recovers automatically when the database is down, is misconfigured or denies access.
  */
 @NeedsPostgres
 @Tag("slow")
@@ -41,7 +39,7 @@ final class OutageTest {
   private final PostgresConfig config = TestPostgres.freshConfig(Duration.ofSeconds(2));
 
   @Test
-  void withTlsOnlyAServerOfTheAuthorityIsTrusted(@TempDir Path directory) throws Exception {
+  void tlsTrustsOnlyServersSignedByConfiguredCa(@TempDir Path directory) throws Exception {
     X509Bundle own = SelfSigned.forLoopback();
     TestPostgres.sql(
         "COPY (SELECT WHERE false) TO PROGRAM 'umask 077; echo \"%s\" >server.key; echo \"%s\" >server.crt'"
@@ -79,7 +77,7 @@ final class OutageTest {
   }
 
   @Test
-  void suspendedServerHoldsNobodyForLongerThanTheTimeouts() {
+  void callsToSuspendedServerTimeOut() {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
       catalog.open(0, LIFE);
       Duration limit =
@@ -102,7 +100,7 @@ final class OutageTest {
   }
 
   @Test
-  void nodeThatMeetsASuspendedServerFirstWorksLater() {
+  void recoversIfServerIsSuspendedAtFirstConnection() {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
       TestPostgres.suspend(
           () ->
@@ -115,7 +113,7 @@ final class OutageTest {
   }
 
   @Test
-  void serverThatWasRestartedIsUsedAgain() {
+  void reconnectsAfterServerRestart() {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
       catalog.open(0, LIFE);
       catalog.record(step(1));
@@ -132,7 +130,7 @@ final class OutageTest {
   }
 
   @Test
-  void followsARotatedPassword(@TempDir Path directory) throws Exception {
+  void picksUpRotatedPassword(@TempDir Path directory) throws Exception {
     String user = createUser();
     Path file = Files.writeString(directory.resolve("password"), "first\n");
     try (PostgresCatalog catalog =
@@ -150,7 +148,8 @@ final class OutageTest {
     }
   }
 
-  /** After a switchover, the pool kept its connections to the old primary for half an hour. */
+  /**  Regression test: after a switchover, the pool kept its connections to the old primary for half an hour.
+ */
   @Test
   void replacesReadOnlyConnections() throws Exception {
     String user = createUser();
@@ -232,7 +231,7 @@ final class OutageTest {
   }
 
   @Test
-  void unreachableServerIsNamed() throws IOException {
+  void errorIdentifiesUnreachableServer() throws IOException {
     String url = "jdbc:postgresql://127.0.0.1:" + PortBlock.onePort() + "/raftbroker";
 
     assertRefused(
@@ -241,7 +240,7 @@ final class OutageTest {
   }
 
   @Test
-  void wrongOrMissingPasswordIsSaidAndNotShown() {
+  void reportsWrongOrMissingPasswordWithoutRevealingIt() {
     String url = TestPostgres.url("raftbroker");
 
     assertRefused(
@@ -254,7 +253,7 @@ final class OutageTest {
   }
 
   @Test
-  void missingDatabaseIsSaidWithHowToCreateIt() {
+  void missingDatabaseErrorExplainsHowToCreateIt() {
     String url = TestPostgres.url("nowhere");
 
     assertRefused(
@@ -263,7 +262,7 @@ final class OutageTest {
   }
 
   @Test
-  void userThatMayNotCreateTheSchemaIsToldWhatToGrant() throws SQLException {
+  void missingSchemaPrivilegeErrorNamesRequiredGrant() throws SQLException {
     String user = "guest_" + System.nanoTime();
     TestPostgres.sql("CREATE ROLE " + user + " LOGIN PASSWORD 'guest'");
 
@@ -273,7 +272,7 @@ final class OutageTest {
   }
 
   @Test
-  void databaseInAnotherEncodingIsRefused() throws SQLException {
+  void rejectsDatabaseWithWrongEncoding() throws SQLException {
     String database = "latin_" + System.nanoTime();
     TestPostgres.sql(
         "CREATE DATABASE "
@@ -285,7 +284,7 @@ final class OutageTest {
   }
 
   @Test
-  void schemaOfANewerVersionIsLeftAlone() throws SQLException {
+  void doesNotModifyNewerSchema() throws SQLException {
     try (PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3)) {
       catalog.shard(0);
     }
@@ -299,7 +298,7 @@ final class OutageTest {
   }
 
   @Test
-  void callAfterCloseIsRefused() {
+  void rejectsCallsAfterClose() {
     PostgresCatalog catalog = new PostgresCatalog(config, "ours", 3);
     catalog.shard(0);
     catalog.close();

@@ -47,9 +47,8 @@ final class PostgresCatalogTest {
     catalog.close();
   }
 
-  /**
-   * A restore with a new schema shared the keyspace of the running original, and purged its rows.
-   */
+  /**  Regression test: a restore with a new schema shared the keyspace of the running original, and purged its rows.
+ */
   @Test
   void aRestoreNeedsTheOriginalCatalogUnlessItIsADrill() {
     catalog.requireRestorable("original", false);
@@ -101,14 +100,14 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void shardThatWasNeverOpenedIsNotThere() {
+  void unopenedShardIsAbsent() {
     assertThat(catalog.shard(0)).isEmpty();
     assertThat(catalog.subjects(0, "", 10)).isEmpty();
     assertThat(reserved(ORDERS)).isEmpty();
   }
 
   @Test
-  void whatAStepRecordsIsReadBack() {
+  void recordedStepRoundTrips() {
     ArchivedSubject orders = archived(ORDERS, 9, 7, 6, -559038737, 5, 4096);
     catalog.open(1, life(1));
 
@@ -132,7 +131,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void laterStepHasTheLastWordButNeverShortensARun() {
+  void laterStepOverwritesValuesButNeverShortensARun() {
     catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 5)), new ReservedRange(ORDERS, 3, 9));
 
@@ -153,7 +152,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void runThatCameTwiceInOneStepHasItsLongestForm() {
+  void keepsLongestVersionOfRunRepeatedInOneStep() {
     catalog.open(0, life(1));
 
     record(1, List.of(), new ReservedRange(ORDERS, 3, 9), new ReservedRange(ORDERS, 3, 12));
@@ -162,7 +161,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void stepRecordedTwiceAndStepOfAnOvertakenLeaderChangeNothing() {
+  void ignoresDuplicateStepsAndStepsFromStaleLeader() {
     catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 8)));
     ArchivedShard recorded = catalog.shard(0).orElseThrow();
@@ -176,7 +175,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void twoLeadersAtOnceLeaveTheFurtherStepWhole() throws Exception {
+  void furthestStepWinsWithConcurrentLeaders() throws Exception {
     catalog.open(0, life(1));
     for (int round = 0; round < 20; round++) {
       int index = 10 * round;
@@ -193,7 +192,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void failedStepLeavesNothing() throws SQLException {
+  void failedStepIsRolledBack() throws SQLException {
     catalog.open(0, life(1));
     TestPostgres.sql(
         "ALTER TABLE %s.subjects ADD CHECK (name <> 's4999')".formatted(config.schema()));
@@ -207,7 +206,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void newIncarnationStartsAtNothingAndTheOldOneIsRefused() {
+  void newIncarnationStartsEmptyAndFencesOldIncarnation() {
     catalog.open(0, life(1));
     record(10, List.of(subject("orders", 20, 8)));
 
@@ -225,7 +224,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void twoLogsThatBeginTheSameIncarnationAreToldApart() {
+  void distinguishesTwoLogsThatStartSameIncarnation() {
     catalog.open(0, life(1));
     record(5, List.of(archived(ORDERS, 7, 5, 5, 33, 5, 30)));
     Incarnation first = new Incarnation(2, -5);
@@ -309,7 +308,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void stepOfReservedIdsOnlyKeepsTheLastMessage() {
+  void stepWithOnlyReservedIdsKeepsLastMessage() {
     catalog.open(0, life(1));
     record(5, List.of(archived(ORDERS, 3, 3, 3, 33, 3, 30)));
 
@@ -319,7 +318,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void settingsOfASubjectAreThoseOfTheLastStep() {
+  void latestStepDeterminesSubjectSettings() {
     SubjectSettings settings = new SubjectSettings(60, 1024, 5_000_000_000L, 3600, 1L << 40);
     catalog.open(0, life(1));
     record(1, List.of(new ArchivedSubject(ORDERS, 9, 9, 9, 1, 9, 90, 1, NOW - 5, settings)));
@@ -334,7 +333,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void deletedSubjectKeepsItsIdsUntilItComesAnew() {
+  void deletedSubjectKeepsItsIdsUntilRecreated() {
     catalog.open(0, life(1));
     ArchivedSubject deleted =
         new ArchivedSubject(ORDERS, 9, 9, 9, 1, 9, 90, 10, 0, SubjectSettings.DEFAULT);
@@ -349,7 +348,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void incarnationOpenedAgainKeepsWhatItRecorded() {
+  void reopeningIncarnationPreservesItsProgress() {
     catalog.open(0, life(1));
     record(10, List.of());
 
@@ -359,14 +358,14 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void stepOfAnIncarnationThatWasNeverOpenedIsRefused() {
+  void rejectsStepOfUnopenedIncarnation() {
     assertThatThrownBy(() -> record(1, List.of()))
         .isInstanceOf(ArchiveException.class)
         .hasMessageContaining("never opened");
   }
 
   @Test
-  void pagesFollowTheBytesOfTheNames() {
+  void pagesSubjectsInByteOrder() {
     catalog.open(0, life(1));
     List<String> names =
         List.of("a", "B", "b", "a.b", "a-b", "Z", "é", "\uFFEE", "😀", "~", "0", "a'b");
@@ -391,7 +390,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void namesThatAttackSqlStayData() {
+  void subjectNamesCannotInjectSql() {
     List<String> names =
         List.of(
             "a');DELETE\\sFROM(subjects);--",
@@ -425,7 +424,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void tenThousandSubjectsInOneStep() {
+  void recordsTenThousandSubjectsInOneStep() {
     catalog.open(0, life(1));
     int index = 0;
     for (int size : new int[] {1, 100, 10_000}) {
@@ -466,7 +465,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void callsThatStartTogetherShareOneAttempt() throws Exception {
+  void concurrentCallsShareOneConnectionAttempt() throws Exception {
     together(
         IntStream.range(0, 8)
             .mapToObj(i -> (Callable<Object>) () -> catalog.shard(i % 3))
@@ -481,7 +480,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void tablesOfALevelAppearOnlyWhenItIsRaised() throws Exception {
+  void createsTablesOnlyWhenTheirFeatureLevelIsReached() throws Exception {
     String exists = "SELECT count(to_regclass('" + config.schema() + ".of_level_90'))";
     catalog.open(0, life(1));
     catalog.raiseLevel(89);
@@ -496,7 +495,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void schemaOfAnotherClusterIsRefused() {
+  void rejectsSchemaOfAnotherCluster() {
     catalog.open(0, life(1));
 
     try (PostgresCatalog theirs = new PostgresCatalog(config, "theirs", 3);
@@ -513,7 +512,7 @@ final class PostgresCatalogTest {
   }
 
   @Test
-  void tablesAndColumnsAreExplained() throws SQLException {
+  void tablesAndColumnsHaveComments() throws SQLException {
     catalog.shard(0);
 
     String unexplained =
@@ -580,7 +579,8 @@ final class PostgresCatalogTest {
         SubjectSettings.DEFAULT);
   }
 
-  /** Makes all calls at the same moment. Fails with the first call that fails. */
+  /**  Runs all calls concurrently, and fails with the first failure.
+ */
   private static void together(List<Callable<Object>> calls) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(calls.size());
     CyclicBarrier barrier = new CyclicBarrier(calls.size());

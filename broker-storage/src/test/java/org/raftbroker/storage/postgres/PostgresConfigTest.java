@@ -57,7 +57,7 @@ final class PostgresConfigTest {
           schema         | 1a                                   | must be 1 to 63 of a-z
           schema         | pg_catalog                           | must be 1 to 63 of a-z
           """)
-  void valueThatCannotBeUsedIsAProblemThatNamesTheKey(String key, String value, String message) {
+  void invalidValueErrorNamesTheKey(String key, String value, String message) {
     MapSection section = new MapSection(Map.of(key, value));
 
     PostgresConfig.read(section);

@@ -35,10 +35,8 @@ final class TestPostgres {
     return server;
   }
 
-  /**
-   * Stops the server, and starts it again on the same port, like an operator who maintains the
-   * machine.
-   */
+  /**  Restarts the server on the same port, as during maintenance.
+ */
   static synchronized void restart(Runnable whileDown) {
     server().stop();
     try {
@@ -58,11 +56,9 @@ final class TestPostgres {
     }
   }
 
-  /**
-   * Returns a configuration with a new schema.
-   *
-   * @param timeout for connections and for answers. On a busy machine, both take seconds
-   */
+  /**  Returns a configuration with a new schema.
+ * @param timeout the connection and query timeout. On a busy machine, both take seconds
+ */
   static PostgresConfig freshConfig(Duration timeout) {
     String schema = "test_" + System.nanoTime() + "_" + SCHEMAS.incrementAndGet();
     return new PostgresConfig(

@@ -19,9 +19,7 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.StoreException;
 
-/**
- * Reads while the apply thread writes. Readers must see everything that was applied, only whole
- * entries, and must not crash.
+/**  Tests reads while the apply thread writes. Readers must see everything that was applied, only whole entries, and must not crash.
  */
 final class ConcurrentReadsTest {
   private static final Subject ORDERS = new Subject("orders");
@@ -31,7 +29,7 @@ final class ConcurrentReadsTest {
   @TempDir Path directory;
 
   @Test
-  void readersSeeAtLeastWhatWasAppliedUntilTheStoreIsClosed() throws Exception {
+  void readersSeeAllAppliedEntriesUntilStoreIsClosed() throws Exception {
     ExecutorService readers = Executors.newFixedThreadPool(4);
     AtomicLong applied = new AtomicLong();
     CountDownLatch readersUnderWay = new CountDownLatch(4);

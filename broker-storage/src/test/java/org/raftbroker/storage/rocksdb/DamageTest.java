@@ -18,7 +18,8 @@ import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.StoreException;
 
-/** The store detects a disk that returns other bytes than were written, and never uses them. */
+/**  Tests that the store detects corrupt data on disk and never returns it.
+ */
 final class DamageTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final int MESSAGES = 500;
@@ -50,7 +51,7 @@ final class DamageTest {
   }
 
   @Test
-  void whateverByteOfATableIsFlippedReadsAreRightOrRefused() throws IOException {
+  void readsAreCorrectOrFailAfterAnySstByteFlip() throws IOException {
     List<StoredMessage> expected = readAll();
     Random random = new Random(2);
     int refused = 0;
@@ -78,14 +79,14 @@ final class DamageTest {
   }
 
   @Test
-  void aTableThatWasCutShortIsDamage() throws IOException {
+  void detectsTruncatedSstFile() throws IOException {
     Files.write(table, Arrays.copyOf(whole, whole.length / 2));
 
     assertIsDamage();
   }
 
   @Test
-  void aTableThatIsMissingIsDamage() throws IOException {
+  void detectsMissingSstFile() throws IOException {
     Files.delete(table);
 
     assertIsDamage();
@@ -98,7 +99,8 @@ final class DamageTest {
     assertThat(refusal).hasMessageContaining(store.toString());
   }
 
-  /** Reads all messages, with a scan and one by one. Nothing is in memory before. */
+  /**  Reads all messages, with a scan and one by one. The caches start cold.
+ */
   private List<StoredMessage> readAll() {
     try (RocksStores stores = new RocksStores(StoreConfig.DEFAULT, 1);
         RocksShardStore open = stores.open(store)) {

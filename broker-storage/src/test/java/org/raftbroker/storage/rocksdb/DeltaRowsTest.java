@@ -20,8 +20,7 @@ import org.raftbroker.storage.GroupChanges.CursorKey;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
-/**
- * Compares the tables with deltas of a real store with maps, while deltas retire and epochs end.
+/**  Checks a real store's delta tables against in-memory maps, while deltas are retired and epochs end.
  */
 final class DeltaRowsTest {
 
@@ -44,7 +43,7 @@ final class DeltaRowsTest {
 
   @ParameterizedTest
   @ValueSource(longs = {0, 3_000, 1 << 20})
-  void eachValueIsTheLastOneWrittenAlsoAfterARestart(long maxBytes) throws RocksDBException {
+  void returnsLastWrittenValueEvenAfterRestart(long maxBytes) throws RocksDBException {
     Random random = new Random(maxBytes);
     Map<CursorKey, Long> expected = new HashMap<>();
     DeltaRows rows = open(maxBytes);
@@ -87,7 +86,7 @@ final class DeltaRowsTest {
 
   @ParameterizedTest
   @ValueSource(longs = {0, 3_000, 1 << 20})
-  void pendingWorkIsListedByTimeWhereverItsEntriesAre(long maxBytes) throws RocksDBException {
+  void listsPendingWorkByDueTimeAcrossDeltasAndRows(long maxBytes) throws RocksDBException {
     Random random = new Random(maxBytes);
     Map<CursorKey, Pending> expected = new HashMap<>();
     PendingRows rows = new PendingRows(store.db, () -> maxBytes);

@@ -15,20 +15,18 @@ import org.raftbroker.proto.log.LogDeadLetter;
 import org.raftbroker.proto.log.LogGroupSettings;
 import org.raftbroker.proto.log.LogProto;
 
-/**
- * Pins the values of rows that resemble messages of the API. If these bytes must change, add a
- * feature level.
+/**  Pins the values of rows that resemble API messages. If these bytes must change, add a feature level.
  */
 final class DiskFormatTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("b");
 
   @Test
-  void theLogImportsNoTypeOfTheApi() {
+  void logFormatImportsNoApiTypes() {
     assertThat(LogProto.getDescriptor().getDependencies()).isEmpty();
   }
 
   @Test
-  void aGroupKeepsItsBytes() {
+  void groupEncodingIsStable() {
     LogGroupSettings settings =
         LogGroupSettings.newBuilder()
             .addSubjects("a.>")
@@ -52,7 +50,7 @@ final class DiskFormatTest {
   }
 
   @Test
-  void aDeadLetterKeepsItsBytes() {
+  void deadLetterEncodingIsStable() {
     LogDeadLetter letter =
         LogDeadLetter.newBuilder()
             .setSubject("a")
@@ -71,7 +69,7 @@ final class DiskFormatTest {
 
   /** A message is stored as subscribers receive it, so that a read encodes nothing. */
   @Test
-  void aMessageKeepsItsBytes() {
+  void messageEncodingIsStable() {
     NewMessage message = new NewMessage(new Subject("a"), BODY, 0, Map.of("k", "v"), null, 0, 6);
 
     assertBytes(

@@ -101,7 +101,8 @@ final class EntryWriter {
     return this;
   }
 
-  /** In these tests, each id is a separate run. */
+  /**  In these tests, each ID is a separate run.
+ */
   private void toBacklog(BacklogRange run) {
     if (archive.open()) {
       archive = archive.with(run);
@@ -137,7 +138,8 @@ final class EntryWriter {
     return this;
   }
 
-  /** Writes the entry, and returns the ids of its messages. */
+  /**  Writes the entry, and returns the IDs of its messages.
+ */
   List<Long> write() {
     store.write(
         new Changes(

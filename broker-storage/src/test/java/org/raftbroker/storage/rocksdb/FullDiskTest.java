@@ -37,7 +37,7 @@ final class FullDiskTest {
   }
 
   @Test
-  void aFullDiskStopsWritingAndKeepsWhatWasThere() {
+  void fullDiskStopsWritesAndPreservesExistingData() {
     Path directory = disk.resolve("store");
     StoreConfig small = new StoreConfig(4 << 20, 8 << 20);
     try (RocksStores stores = new RocksStores(small, 1);

@@ -27,7 +27,7 @@ final class GarbageTest {
   }
 
   @Test
-  void whatWasDeletedBeforeARestartIsFreedAfterIt() {
+  void reclaimsDataDeletedBeforeRestart() {
     try (RocksShardStore store = stores.open(directory.resolve("store"))) {
       publish(store, 1, 12);
       store.db.flush();
@@ -45,7 +45,7 @@ final class GarbageTest {
   }
 
   @Test
-  void aStoreThatReceivesAsMuchAsItDeletesIsCompactedOnlyIfThatIsUrgent() {
+  void compactsSteadyStateStoreOnlyWhenUrgent() {
     try (RocksShardStore store = stores.open(directory.resolve("store"))) {
       for (int second = 1; second <= 2 * Garbage.CHECKS; second++) {
         publish(store, second, 5);
@@ -58,9 +58,10 @@ final class GarbageTest {
     }
   }
 
-  /** In the past, one compaction rewrote everything, beside the files that a snapshot kept. */
+  /**  Regression test: one compaction rewrote everything while a snapshot still pinned the old files.
+ */
   @Test
-  void aCompactionStopsWhenItHasUsedItsRoom() {
+  void compactionStopsAtItsSpaceBudget() {
     try (RocksShardStore store = stores.open(directory.resolve("store"))) {
       for (int file = 0; file < 8; file++) {
         publish(store, 1, 1);

@@ -78,7 +78,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void whatWasWrittenIsThereAfterAnOrderlyEnd() {
+  void dataSurvivesCleanShutdown() {
     entry(store, 1_000).append(ORDERS, text("a")).append(INVOICES, text("b")).write();
     entry(store, 2_000).append(ORDERS, text("c")).write();
     List<StoredMessage> before = store.reader().read(ORDERS, 1, ALL);
@@ -99,7 +99,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void theDiskAloneGivesTheStateOfASubjectAfterEveryEntry() {
+  void subjectStateIsRecoverableFromDiskAfterEveryEntry() {
     SubjectRows disk = new SubjectRows(store.db, new RecentSubjects(() -> 0));
     Random random = new Random(1);
     int lagging = 0;
@@ -130,7 +130,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aRowThatWasReadBeforeItsLastMessagesExpiredStillGivesTheHead() {
+  void staleRowYieldsCorrectHeadAfterLastMessagesExpire() {
     for (int id = 1; id <= 20; id++) {
       entry(store, 1).append(ORDERS, text("a"), 2).write();
     }
@@ -158,7 +158,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aReadStopsAtItsBoundButAlwaysGivesOne() {
+  void readStopsAtByteLimitButReturnsAtLeastOneMessage() {
     entry(store, 1)
         .append(ORDERS, new byte[1_000])
         .append(ORDERS, new byte[1_000])
@@ -171,7 +171,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void reservedIdsAreToldFromMissingOnes() {
+  void distinguishesReservedIdsFromMissingIds() {
     entry(store, 1).append(ORDERS, text("1")).reserve(ORDERS, 3).write();
     entry(store, 2).reserve(ORDERS, 2).write();
     entry(store, 3).append(ORDERS, text("7")).reserve(INVOICES, 1).write();
@@ -191,7 +191,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void messagesExpireTheOldestFirstAndOnlyOnce() {
+  void messagesExpireOldestFirstAndOnlyOnce() {
     entry(store, 1_000)
         .append(ORDERS, text("late"), 3_000)
         .append(ORDERS, text("early"), 2_000)
@@ -227,7 +227,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void anIdempotencyKeyIsKnownUntilItsTimeAndBelongsToItsSubject() {
+  void idempotencyKeyIsScopedToSubjectAndKeptUntilExpiry() {
     KeyState state = new KeyState(1, 77, 2_000);
     entry(store, 1_000).append(ORDERS, text("a")).remember(ORDERS, "ключ", state).write();
 
@@ -243,7 +243,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void keysOfAllSubjectsShareARowAndEachBelongsToItsSubject() {
+  void keysInSharedRowAreScopedToTheirSubjects() {
     KeyState first = new KeyState(1, 77, 2_000);
     KeyState second = new KeyState(4, 78, 2_000);
     entry(store, 1_000).remember(ORDERS, "#a-1", first).remember(INVOICES, "#a-2", second).write();
@@ -259,9 +259,10 @@ final class RocksShardStoreTest {
     assertThat(store.view().key(ORDERS, "#a-1", 0)).isNull();
   }
 
-  /** A key with '#' was forgotten when another subject used it, so a retry published twice. */
+  /**  Regression test: a key with '#' was forgotten when another subject used it, so a retry published twice.
+ */
   @Test
-  void everySubjectRemembersItsKeysWhateverTheirForm() {
+  void retainsKeysPerSubjectRegardlessOfKeyFormat() {
     long seed = new Random().nextLong();
     Random random = new Random(seed);
     List<Subject> subjects = List.of(ORDERS, INVOICES, new Subject("third"));
@@ -291,12 +292,10 @@ final class RocksShardStoreTest {
         .isEmpty();
   }
 
-  /**
-   * Otherwise a stranger could put a million keys into one row, which is rewritten for each new
-   * key.
-   */
+  /**  Otherwise a malicious client could put a million keys into one row, which is rewritten for each new key.
+ */
   @Test
-  void aRowHasAFewKeysWhateverTheyAre() {
+  void boundsKeysPerRowForAnyInput() {
     for (char last = 'а'; last <= 'я'; last++) {
       entry(store, 1_000).remember(ORDERS, "k" + last, new KeyState(1, 77, 2_000)).write();
     }
@@ -305,7 +304,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aKeyThatWasGivenAgainOutlivesTheRemovalOfItsFirstUse() {
+  void reusedKeySurvivesRemovalOfItsFirstUse() {
     entry(store, 1_000).remember(ORDERS, "k", new KeyState(1, 77, 2_000)).write();
     KeyState again = new KeyState(2, 78, 9_000);
     entry(store, 3_000).remember(ORDERS, "k", again).write();
@@ -321,7 +320,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aKeyThatExpiresAndIsGivenAgainInOneEntryIsKept() {
+  void keepsKeyThatExpiresAndIsReusedInSameEntry() {
     entry(store, 1_000).remember(ORDERS, "k", new KeyState(1, 77, 2_000)).write();
     KeyState again = new KeyState(2, 78, 9_000);
 
@@ -332,7 +331,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void anOriginKeepsItsLatestAnswersOverARestart() {
+  void originKeepsLatestOutcomesAcrossRestart() {
     for (int i = 1; i <= 20; i++) {
       entry(store, 1_000 + i)
           .append(ORDERS, text("x"))
@@ -360,7 +359,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void anOriginThatIsForgottenAndComesBackInOneEntryStartsAfresh() {
+  void resetsOriginThatIsDroppedAndRecreatedInSameEntry() {
     for (int i = 0; i < 5; i++) {
       entry(store, 1_000).answer(7, Outcome.NO_IDS).write();
     }
@@ -376,7 +375,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aTimeIsFoundAmongGapsAndRemovedMessages() {
+  void searchByTimeHandlesGapsAndRemovedMessages() {
     for (int i = 1; i <= 50; i++) {
       EntryWriter next = entry(store, 1_000L * i);
       if (i % 7 == 0) {
@@ -399,7 +398,7 @@ final class RocksShardStoreTest {
               .findFirst()
               .orElse(store.reader().head(ORDERS) + 1);
       long found = store.reader().firstIdAtOrAfter(ORDERS, at);
-      // Any id in the gap before a message leads to that message.
+      // Any ID in the gap before a message leads to that message.
       assertThat(firstIdFrom(all, found)).as("time %d", at).isEqualTo(firstIdFrom(all, expected));
       assertThat(found).isLessThanOrEqualTo(expected);
     }
@@ -414,7 +413,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aNewMessageIsInMemoryAndAnOldOneIsSaidToBeOnDisk() {
+  void memoryOnlyReadReturnsNewMessageAndMissesOldMessage() {
     EntryWriter many = entry(store, 1_000);
     for (int i = 0; i < 100; i++) {
       many.append(ORDERS, new byte[1_000], 5_000); // several blocks
@@ -443,7 +442,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aCheckpointHasEverythingUpToItAndNothingAfter() {
+  void checkpointContainsOnlyEarlierEntries() {
     entry(store, 1).append(ORDERS, text("a")).write();
     Path copy = directory.resolve("copy");
     store.checkpoint(copy);
@@ -459,7 +458,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void moreSubjectsThanTheCacheHoldsAreAllKnown() {
+  void findsAllSubjectsWhenCacheOverflows() {
     int subjects = 70_000;
     for (int from = 0; from < subjects; from += 1_000) {
       EntryWriter next = entry(store, 1 + from);
@@ -480,7 +479,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aClosedStoreSaysSo() {
+  void rejectsCallsAfterClose() {
     entry(store, 1).append(ORDERS, text("a")).write();
     store.close();
 
@@ -502,7 +501,7 @@ final class RocksShardStoreTest {
   /** Few messages are deleted one by one, many as a range. Both must stop at the end of the run. */
   @ParameterizedTest
   @ValueSource(ints = {3, 100})
-  void whatIsArchivedLeavesTheStoreAndNothingElse(int count) {
+  void removesOnlyArchivedMessagesFromStore(int count) {
     entry(store, 1).openArchive().write();
     EntryWriter first = entry(store, 2);
     for (int i = 0; i < count; i++) {
@@ -549,7 +548,7 @@ final class RocksShardStoreTest {
   }
 
   @Test
-  void aStoreOfAnotherFormatIsRefusedAndLetGo() throws Exception {
+  void rejectsUnknownStoreFormatAndReleasesLock() throws Exception {
     store.close();
     Path path = directory.resolve("store");
     byte[] position = Rows.Position.START.value();
@@ -566,7 +565,7 @@ final class RocksShardStoreTest {
       families.forEach(ColumnFamilyHandle::close);
     }
 
-    // Try twice: the first refusal must release the directory's lock.
+    // Try twice: the first rejection must release the directory's lock.
     for (int round = 0; round < 2; round++) {
       assertThatThrownBy(() -> stores.open(path))
           .hasMessageContaining("feature level 99")
@@ -582,7 +581,8 @@ final class RocksShardStoreTest {
     return text.getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Each short read opened an iterator, which loads a block of every uncompacted file. */
+  /**  Regression test: each short read opened an iterator, which loads a block of every uncompacted file.
+ */
   @Test
   void aShortReadLoadsOnlyTheFileThatHasTheMessage() throws IOException {
     Path counters = Path.of("/proc/thread-self/io");

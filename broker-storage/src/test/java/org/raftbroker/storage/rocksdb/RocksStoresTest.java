@@ -46,7 +46,7 @@ final class RocksStoresTest {
    * Stores share their memory. Even with many stores, the minimum for each store must fit into it.
    */
   @Test
-  void aLittleInEachOfManyStoresStaysInMemory() throws IOException {
+  void smallWritesToManyStoresDoNotTriggerFlush() throws IOException {
     int many = 64;
     List<RocksShardStore> opened = new ArrayList<>();
     try (RocksStores shared = new RocksStores(StoreConfig.DEFAULT, many)) {
@@ -68,7 +68,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void aRestoredStoreHoldsTheCheckpointAndLeavesItAsItIs() throws IOException {
+  void restoreCopiesCheckpointWithoutModifyingIt() throws IOException {
     stores.restore(checkpoint, target);
 
     assertThat(stores.exists(target)).isTrue();
@@ -84,7 +84,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void readingTheLastEntryLeavesACheckpointAsItIs() throws IOException {
+  void readingLastEntryDoesNotModifyCheckpoint() throws IOException {
     List<Path> before = files(checkpoint);
 
     assertThat(stores.lastEntry(checkpoint))
@@ -94,7 +94,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void aCheckpointDuringWritesHasExactlyTheEntriesUpToItsLastOne() {
+  void checkpointDuringWritesIsConsistentWithItsLastEntry() {
     try (RocksShardStore store = stores.open(directory.resolve("busy"))) {
       for (int i = 0; i < 10; i++) {
         Path copy = directory.resolve("copy-" + i);
@@ -117,7 +117,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void digestsAndOtherFilesOfATransferAreNotTaken() throws IOException {
+  void restoreSkipsDigestsAndOtherTransferFiles() throws IOException {
     for (Path file : files(checkpoint)) {
       Files.writeString(file.resolveSibling(file.getFileName() + ".md5"), "0123456789abcdef");
     }
@@ -147,7 +147,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void aRestoreThatFailsInTheMiddleLeavesNoDirectoryAndTheNextOneSucceeds() throws IOException {
+  void failedRestoreLeavesNoDirectoryAndCanBeRetried() throws IOException {
     Path broken = directory.resolve("broken");
     stores.restore(checkpoint, broken);
     Path manifest =
@@ -176,7 +176,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void aStoreIsOpenOnlyOnce() {
+  void cannotOpenStoreTwice() {
     try (RocksShardStore store = stores.open(directory.resolve("store"))) {
       assertThat(store.reader().head(ORDERS)).isEqualTo(2);
       assertThatThrownBy(() -> stores.open(directory.resolve("store")))
@@ -186,7 +186,7 @@ final class RocksStoresTest {
   }
 
   @Test
-  void aDirectoryThatCannotBeMadeIsNamed() throws IOException {
+  void errorNamesDirectoryThatCannotBeCreated() throws IOException {
     Path file = Files.createFile(directory.resolve("file"));
 
     assertThatThrownBy(() -> stores.open(file.resolve("store")))
