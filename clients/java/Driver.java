@@ -40,7 +40,7 @@ import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 
-/** Lets the tests use the client. Their class ClientDriver defines the commands. */
+/** Exposes the client to the system tests. Their ClientDriver class defines the commands. */
 final class Driver {
   private final ThreadLocal<Map<String, String>> trace = ThreadLocal.withInitial(Map::of);
   private final AtomicBoolean released = new AtomicBoolean();

@@ -9,7 +9,7 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.health.contributor.HealthIndicator;
 
-/** An application for the tests. It answers each line of its input with its health and a metric. */
+/** A test application that responds to each input line with its health status and a metric. */
 @EnableAutoConfiguration
 class Driver {
   record Job(long millis) {}
@@ -28,7 +28,7 @@ class Driver {
   @BrokerListener(group = "${group}", subjects = "${group}.>")
   void work(Job job, Delivery delivery) throws InterruptedException {
     System.out.println("started " + delivery.message().getSubject());
-    Thread.sleep(job.millis()); // the work
+    Thread.sleep(job.millis()); // simulates work
     System.out.println("finished " + delivery.message().getSubject());
   }
 }

@@ -21,18 +21,14 @@ import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/**
- * The batches of a worker, from their arrival to the result of their last settlement. Decides which
- * message may start, which handler must stop, and what must be sent. Times are nanoseconds of a
- * monotonic clock. Not thread-safe.
- */
+/** Tracks a worker's batches from arrival until the result of their last settlement. Decides which message may start, which handler must stop, and which settlements must be sent. Times are in nanoseconds on a monotonic clock. Not thread-safe. */
 final class Batches {
-  /** Fits the largest request of a node, even with the longest subjects and reasons. */
+  /** Keeps a frame within a node's maximum request size, even with the longest subjects and reasons. */
   private static final int MAX_FRAME_SETTLEMENTS = 1000;
 
   private static final long LONGEST_TICK = TimeUnit.MILLISECONDS.toNanos(250);
 
-  /** The worker tries other nodes this long before its deadline, each for {@link #MOVE_ATTEMPT}. */
+  /** How long before its deadline the worker starts trying other nodes, each for {@link #MOVE_ATTEMPT}. */
   private static final long MOVE_BEFORE = TimeUnit.SECONDS.toNanos(3);
 
   private static final long MOVE_ATTEMPT = TimeUnit.SECONDS.toNanos(2);
@@ -42,7 +38,7 @@ final class Batches {
   private final Warnings warnings;
   private final Map<Long, Held> byToken = new LinkedHashMap<>();
 
-  // The batches whose next message only needs a handler.
+  // The batches whose next message is waiting for a free handler.
   private final Deque<Held> waiting = new ArrayDeque<>();
   private final Deque<Unanswered> unsent = new ArrayDeque<>();
   private int running;
@@ -50,10 +46,10 @@ final class Batches {
   private boolean draining;
   private long tickNanos = LONGEST_TICK;
 
-  // After this time, another worker may get the batches.
+  // After this time, the batches may be reassigned to another worker.
   private OptionalLong deadline = OptionalLong.empty();
 
-  // Of the current stream.
+  // When the current stream was opened.
   private long openedAt;
   private boolean connected;
   private int sentStuck;
@@ -69,7 +65,7 @@ final class Batches {
     }
   }
 
-  /** One call of the handler. It is stuck if it continues after its message was settled. */
+  /** One handler invocation. It counts as stuck if it keeps running after its message was settled. */
   static final class Run {
     final LeasedMessage message;
     private final Held batch;
@@ -84,7 +80,7 @@ final class Batches {
       this.signal = signal;
     }
 
-    /** Returns whether the handler was asked to stop. Any thread may call this. */
+    /** Returns whether the handler was asked to stop. Thread-safe. */
     boolean isStopped() {
       return stopped;
     }
@@ -111,16 +107,13 @@ final class Batches {
       renewedAt = now;
     }
 
-    /** Returns the lease of the message that is in progress, or next. */
+    /** Returns the lease of the message in progress, or of the next message. */
     @Nullable Lease current() {
       LeasedMessage message = run != null ? run.message : left.peek();
       return lost || message == null ? null : message.getLease();
     }
 
-    /**
-     * Repeated settlements do not count: on a slow link, their results may wait behind a large
-     * message on every new stream.
-     */
+    /** Ignores resent settlements: on a slow link, their results may be queued behind a large message on every new stream. */
     boolean isAtRisk() {
       return current() != null || (!lost && unanswered.stream().anyMatch(next -> next.sends <= 1));
     }
@@ -132,7 +125,7 @@ final class Batches {
     this.warnings = warnings;
   }
 
-  /** Takes a frame, except for its results. */
+  /** Processes a frame, except for its settlement results. */
   void receive(ConsumeResponse frame, long now) {
     connected = true;
     if (frame.getHeldMillis() > 0) {
@@ -151,7 +144,7 @@ final class Batches {
     Held batch = new Held(arrived, now);
     Lease first = arrived.getMessages(0).getLease();
     byToken.put(first.getToken(), batch);
-    // A renewal is then sent between a third and half of the lease.
+    // Ensures that a renewal is sent when between a third and half of the lease has elapsed.
     tickNanos = Math.min(tickNanos, batch.leaseNanos / 6);
     if (arrived.getAlone() && !draining) {
       settle(batch, Settlements.of(first, Action.START));
@@ -160,7 +153,7 @@ final class Batches {
     }
   }
 
-  /** One more settlement frees the batch's slot at the node. */
+  /** Gives up a batch. A final settlement frees the batch's slot on the node. */
   private void lose(Held batch, long now) {
     Lease current = batch.current();
     batch.lost = true;
@@ -175,7 +168,7 @@ final class Batches {
     }
   }
 
-  /** Returns the handler's or worker's settlement that a result answers, if any. */
+  /** Returns the handler's or worker's settlement that a result belongs to, if any. */
   @Nullable Unanswered answer(SettleResult result, long now) {
     Held batch = byToken.get(result.getToken());
     Unanswered sent = batch == null ? null : remove(batch.unanswered, result.getId());
@@ -190,7 +183,7 @@ final class Batches {
       queue(batch, waiting::addLast);
       return null;
     }
-    // A repeated settlement is also refused if its first copy took effect.
+    // A resent settlement is also rejected if the original took effect.
     if (result.hasError() && sent.sends == 1 && action != Action.RELEASE) {
       warnings.add(Warnings.LOST, sent.settlement.getLease(), now);
     }
@@ -224,7 +217,7 @@ final class Batches {
     return run;
   }
 
-  /** Takes the outcome of a handler. That of a stuck handler is discarded. */
+  /** Records a handler's outcome. The outcome of a stuck handler is discarded. */
   void finish(Run run, Settlement outcome, long now) {
     Held batch = run.batch;
     if (batch.run != run) {
@@ -234,7 +227,7 @@ final class Batches {
     batch.run = null;
     batch.renewedAt = now;
     running--;
-    // The deadline has stopped it, and a failure of the broker must not cost an attempt.
+    // The handler was stopped by the deadline, and a broker failure must not count as an attempt.
     boolean excused =
         run.stopped
             && (outcome.getAction() == Action.RETRY || outcome.getAction() == Action.DEAD_LETTER);
@@ -244,12 +237,12 @@ final class Batches {
     }
   }
 
-  /** Returns how often {@link #tick} must be called. It only ever falls. */
+  /** Returns the interval at which {@link #tick} must be called. The interval never increases. */
   long tickNanos() {
     return tickNanos;
   }
 
-  /** Renews leases, and stops the handlers whose time is over. */
+  /** Renews leases and stops handlers that have timed out. */
   void tick(long now) {
     for (Held batch : byToken.values()) {
       Lease current = batch.current();
@@ -268,20 +261,20 @@ final class Batches {
         renew(batch, current, now);
       }
     }
-    // They were on their way before the node knew of the stuck handlers.
+    // These batches were already in flight when the node learned of the stuck handlers.
     if (stuck > 0 && running + stuck >= concurrency) {
       releaseWaiting();
     }
   }
 
-  /** Returns whether the worker has messages to lose, and can still keep them. */
+  /** Returns whether the worker holds messages that are at risk but can still be kept. */
   boolean isUrgent(long now) {
     return deadline.isPresent()
         && !isOverdue(now)
         && byToken.values().stream().anyMatch(Held::isAtRisk);
   }
 
-  /** Returns whether the worker must try another node, because this one gives it no more time. */
+  /** Returns whether the worker must fail over because the current node is not extending its deadline. */
   boolean mustMove(long now) {
     return isOverdue(now + MOVE_BEFORE) && now - openedAt >= MOVE_ATTEMPT && isUrgent(now);
   }
@@ -290,13 +283,13 @@ final class Batches {
     return deadline.isPresent() && now - deadline.getAsLong() >= 0;
   }
 
-  /** Releases all messages that have not started, now and later. */
+  /** Releases all messages that have not started, including any that arrive later. */
   void drain() {
     draining = true;
     releaseWaiting();
   }
 
-  /** Stops all handlers, because the worker ends. */
+  /** Stops all handlers when the worker terminates. */
   void stop() {
     disconnect();
     for (Held batch : byToken.values()) {
@@ -306,7 +299,7 @@ final class Batches {
     }
   }
 
-  /** Returns whether no handler runs, except stuck ones. */
+  /** Returns whether no handler is running, ignoring stuck handlers. */
   boolean isIdle() {
     return running == 0;
   }
@@ -320,7 +313,7 @@ final class Batches {
     return !unsent.isEmpty() || stuck != sentStuck || draining != sentDrain;
   }
 
-  /** Returns a frame with what the current stream has not received yet. */
+  /** Returns a frame with the updates that have not been sent on the current stream yet. */
   ConsumeRequest.Builder nextFrame() {
     ConsumeRequest.Builder frame = ConsumeRequest.newBuilder().setDrain(draining);
     if (stuck != sentStuck) {
@@ -336,12 +329,12 @@ final class Batches {
     return frame;
   }
 
-  /** Starts no message until the next frame. */
+  /** Prevents messages from starting until the next frame arrives. */
   void disconnect() {
     connected = false;
   }
 
-  /** Returns the leases that a new stream must state, and makes all that is unanswered unsent. */
+  /** Returns the leases to report on a new stream, and marks all in-flight settlements for resending. */
   List<Lease> resume(long now) {
     openedAt = now;
     sentStuck = 0;

@@ -18,10 +18,7 @@ public final class BearerToken extends CallCredentials implements ClientIntercep
 
   private final Supplier<String> token;
 
-  /**
-   * Asks {@code token} for each call, on the calling thread: another thread would cost more than
-   * the call.
-   */
+  /** Invokes {@code token} for each call, on the calling thread, because a thread handoff would cost more than the call. */
   public BearerToken(Supplier<String> token) {
     this.token = token;
   }

@@ -34,15 +34,15 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.PublishResponse;
 
 /**
- * The client of a RaftBroker cluster. Thread-safe; one per process is enough. Give it the addresses
- * of several nodes: if a node fails, its calls are repeated at the next one. Failed calls throw, or
- * complete their future with, {@link BrokerClientException}. Cancelling a future ends its call.
+ * A client for a RaftBroker cluster. Thread-safe; one instance per process is enough. Give it the addresses
+ * of several nodes: if a node fails, its calls are retried on the next node. Failed calls throw, or
+ * complete their future with, {@link BrokerClientException}. Cancelling a future cancels its call.
  *
- * <p>Callbacks of futures run on threads that the client does not need, so they may block and call
- * the client. Those of different futures may run at the same time, and in any order.
+ * <p>Future callbacks never run on the client's internal threads, so they may block and call
+ * the client. Callbacks of different futures may run concurrently and in any order.
  *
- * <p>Until a node has answered once, a call fails as soon as no address accepts a connection.
- * Later, calls wait for the nodes to return.
+ * <p>Until the client has received its first response, calls fail fast if no address accepts a connection.
+ * After that, calls wait for a node to become available again.
  *
  * <pre>{@code
  * try (BrokerClient client = BrokerClient.connect("n1:9091", "n2:9091", "n3:9091")) {
@@ -55,15 +55,15 @@ import org.raftbroker.proto.PublishResponse;
  * }</pre>
  */
 public final class BrokerClient implements AutoCloseable {
-  /** Above every limit that a node can have, so that the largest message is readable. */
+  /** Exceeds any size limit that a node can have, so that the largest message can be read. */
   private static final int MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
-  /** A connection that has been silent this long is pinged. gRPC allows nothing shorter. */
+  /** The idle time after which a connection is pinged. This is gRPC's minimum. */
   private static final Duration KEEPALIVE = Duration.ofSeconds(10);
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
 
-  /** If a name has several addresses, a new connection must not always choose the same one. */
+  /** If a host name resolves to several addresses, new connections must not always pick the same address. */
   private static final Map<String, ?> ANY_ADDRESS =
       Map.of(
           "loadBalancingConfig", List.of(Map.of("pick_first", Map.of("shuffleAddressList", true))));
@@ -76,7 +76,7 @@ public final class BrokerClient implements AutoCloseable {
   private final OwnKeys keys = new OwnKeys();
   private final Callbacks callbacks = new Callbacks();
 
-  // One thread. It starts repeated attempts, owns the publishers' streams and runs workers' timers.
+  // The client thread. It starts retries, owns the publisher streams and runs the worker timers.
   private final ScheduledExecutorService thread;
 
   private BrokerClient(
@@ -94,58 +94,47 @@ public final class BrokerClient implements AutoCloseable {
     this.thread = thread;
   }
 
-  /**
-   * Returns a client without TLS and with default timeouts. It connects on first use.
-   *
-   * @param addresses {@code host:port} of nodes, tried in this order
-   */
+  /**  Returns a plaintext client with default timeouts. The client connects on first use.
+ * @param addresses node addresses as {@code host:port}, tried in the given order
+ */
   public static BrokerClient connect(String... addresses) {
     return builder(addresses).build();
   }
 
-  /** Returns a builder for a client with other settings than the defaults. */
+  /** Returns a builder for a client with custom settings. */
   public static Builder builder(String... addresses) {
     return new Builder(List.of(addresses));
   }
 
-  /** Returns this client with another {@link Builder#retryFor}. Closing either closes both. */
+  /** Returns a view of this client with a different {@link Builder#retryFor}. Closing either client closes both. */
   public BrokerClient withRetryFor(Duration retryFor) {
     return new BrokerClient(
         nodes, times.withRetryFor(retryFor), inject, publishers, workers, thread);
   }
 
-  /**
-   * Returns this client with another {@link Builder#attemptTimeout}. Closing either closes both.
-   */
+  /** Returns a view of this client with a different {@link Builder#attemptTimeout}. Closing either client closes both. */
   public BrokerClient withAttemptTimeout(Duration attemptTimeout) {
     return new BrokerClient(
         nodes, times.withAttemptTimeout(attemptTimeout), inject, publishers, workers, thread);
   }
 
-  /**
-   * Adds nodes. They are tried after the nodes known so far.
-   *
-   * @param addresses {@code host:port}; addresses that are already known are ignored
-   */
+  /**  Adds node addresses, which are tried after the existing addresses.
+ * @param addresses node addresses as {@code host:port}; duplicates are ignored
+ */
   public void addServers(List<String> addresses) {
     addresses.forEach(BrokerClient::requireAddress);
     nodes.add(addresses);
   }
 
-  /** Publishes a message with this body; see {@link #publish(PublishRequest)}. */
+  /** Publishes a message with the given body; see {@link #publish(PublishRequest)}. */
   public CompletableFuture<Long> publish(String subject, ByteString body) {
     return publish(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
   }
 
-  /**
-   * Publishes one message exactly once, even if it has to be sent several times: a message without
-   * an idempotency key gets one. For many messages, a {@link #publisher} is faster, and keeps their
-   * order.
-   *
-   * @return the message's id; if the request's {@code expected_last_id} is not the subject's head,
-   *     fails with {@code UNEXPECTED_LAST_ID} and {@link BrokerClientException#lastId}
-   * @throws IllegalArgumentException if a text of the message has a lone surrogate
-   */
+  /**  Publishes a message exactly once, even if the request is retried. An idempotency key is generated if the message has none. To publish many messages, use a {@link #publisher}, which is faster and preserves their order.
+ * @return a future for the message ID. If the request's {@code expected_last_id} is not the subject's highest ID, the future fails with {@code UNEXPECTED_LAST_ID}, and {@link BrokerClientException#lastId} returns the actual ID
+ * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
+ */
   public CompletableFuture<Long> publish(PublishRequest message) {
     PublishRequest keyed = keys.keyed(Texts.checked(inject.apply(message)));
     return UnaryCall.map(
@@ -158,7 +147,7 @@ public final class BrokerClient implements AutoCloseable {
     return response.getId();
   }
 
-  /** Returns a stream for many publishes. The caller closes it. */
+  /** Returns a streaming publisher. The caller must close it. */
   public Publisher publisher() {
     Publisher publisher =
         new Publisher(nodes, thread, times, callbacks, inject, publishers::remove);
@@ -166,7 +155,7 @@ public final class BrokerClient implements AutoCloseable {
     return publisher;
   }
 
-  /** Reads one message. */
+  /** Reads a single message by subject and ID. */
   public CompletableFuture<MessageResponse> fetch(String subject, long id) {
     FetchRequest request = FetchRequest.newBuilder().setSubject(subject).setId(id).build();
     return call(BrokerGrpc.getFetchMethod(), request, RetryPolicy.ALWAYS);
@@ -177,12 +166,9 @@ public final class BrokerClient implements AutoCloseable {
     return subscribe(SubscriptionOptions.of(subject).startingAt(start));
   }
 
-  /**
-   * Subscribes and waits until the subscription is in place. It receives every message published
-   * after this method returns.
-   *
-   * @throws BrokerClientException if the subscription is refused, or no node accepts it in time
-   */
+  /**  Subscribes and blocks until the subscription is established. The subscription receives every message published after this method returns.
+ * @throws BrokerClientException if the subscription is rejected, or no node accepts it before the timeout
+ */
   public Subscription subscribe(SubscriptionOptions options) throws InterruptedException {
     Subscription subscription = new Subscription(nodes, options, times);
     subscription.open();
@@ -194,13 +180,9 @@ public final class BrokerClient implements AutoCloseable {
     return consume(WorkerOptions.of(group), handler);
   }
 
-  /**
-   * Starts a worker of a group, and waits until a node has accepted it. The handler may be called
-   * before this method returns. The caller closes the worker.
-   *
-   * @throws BrokerClientException if the worker is refused, such as with {@code GROUP_NOT_FOUND},
-   *     or no node accepts it in time
-   */
+  /**  Starts a consumer group worker and blocks until a node has accepted it. The handler may be called before this method returns. The caller must close the worker.
+ * @throws BrokerClientException if the worker is rejected, for example with {@code GROUP_NOT_FOUND}, or no node accepts it before the timeout
+ */
   public Worker consume(WorkerOptions options, MessageHandler handler) throws InterruptedException {
     Worker worker = new Worker(nodes, thread, times, options, handler, workers::remove);
     workers.add(worker);
@@ -208,14 +190,11 @@ public final class BrokerClient implements AutoCloseable {
     return worker;
   }
 
-  /**
-   * Receives messages of a group, which the caller settles later. Returns soon after the first
-   * message has arrived. Unlike a worker, it does not renew their leases.
-   *
-   * @param max most messages: 1 to 10,000. An ordered group gives one message of each subject
-   * @param wait how long to wait for the first message; at least 250 ms are used
-   * @return an empty list if no message arrived in time
-   */
+  /**  Receives messages from a consumer group for the caller to settle later. Returns shortly after the first message arrives. Unlike a worker, this method does not renew leases.
+ * @param max the maximum number of messages, from 1 to 10,000. An ordered group delivers at most one message per subject
+ * @param wait how long to wait for the first message; shorter values are raised to 250 ms
+ * @return the messages, or an empty list if none arrived in time
+ */
   public List<ReceivedMessage> receive(String group, int max, Duration wait)
       throws InterruptedException {
     return new Receive(nodes, times, group, max, wait)
@@ -226,12 +205,12 @@ public final class BrokerClient implements AutoCloseable {
     return nodes.current();
   }
 
-  /** Broadcasts a message with this body; see {@link #broadcast(PublishRequest)}. */
+  /** Broadcasts a message with the given body; see {@link #broadcast(PublishRequest)}. */
   public CompletableFuture<BroadcastResponse> broadcast(String subject, ByteString body) {
     return broadcast(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
   }
 
-  /** Delivers a message at most once to the current subscribers on all nodes; stores nothing. */
+  /** Delivers a message at most once to the current subscribers on all nodes. The message is not stored. */
   public CompletableFuture<BroadcastResponse> broadcast(PublishRequest message) {
     return call(
         BrokerGrpc.getBroadcastMethod(),
@@ -239,12 +218,10 @@ public final class BrokerClient implements AutoCloseable {
         RetryPolicy.IF_NOT_APPLIED);
   }
 
-  /**
-   * Reserves ids that will never have a message.
-   *
-   * @param count how many, 1 to 1,000,000
-   * @return the last reserved id; the first is {@code last - count + 1}
-   */
+  /**  Reserves a range of IDs that will never be assigned to a message.
+ * @param count the number of IDs, from 1 to 1,000,000
+ * @return a future for the last reserved ID; the first is {@code last - count + 1}
+ */
   public CompletableFuture<Long> reserve(String subject, int count) {
     IncIdxRequest request = IncIdxRequest.newBuilder().setSubject(subject).setCount(count).build();
     return UnaryCall.map(
@@ -252,22 +229,22 @@ public final class BrokerClient implements AutoCloseable {
         IncIdxResponse::getNewIdx);
   }
 
-  /** Returns the administration of subjects. */
+  /** Returns the admin API for subjects. */
   public Subjects subjects() {
     return new Subjects(this);
   }
 
-  /** Returns the administration of groups and their dead letters. */
+  /** Returns the admin API for consumer groups and their dead letters. */
   public Groups groups() {
     return new Groups(this);
   }
 
-  /** Returns the administration of retention policies. */
+  /** Returns the admin API for retention policies. */
   public Retention retention() {
     return new Retention(this);
   }
 
-  /** Calls any unary method, such as one of the administration, at the first node that accepts. */
+  /** Calls an arbitrary unary method, such as an admin RPC, on the first node that accepts the call. */
   public <Q, A> CompletableFuture<A> call(
       MethodDescriptor<Q, A> method, Q request, RetryPolicy retryPolicy) {
     return call(nodes::current, method, request, retryPolicy);
@@ -281,21 +258,15 @@ public final class BrokerClient implements AutoCloseable {
     return callbacks.handOver(answer);
   }
 
-  /**
-   * Returns the connection to one node, for generated code whose calls are meant for this node
-   * only. It closes with the client.
-   *
-   * @param node {@code host:port}; the client's own calls need not know this address
-   * @throws BrokerClientException if the client is closed
-   */
+  /**  Returns the channel to a specific node, for use with generated stubs. The channel is closed when the client is closed.
+ * @param node the address as {@code host:port}; it need not be one of the client's configured addresses
+ * @throws BrokerClientException if the client is closed
+ */
   public Channel channel(String node) {
     return nodes.channel(node);
   }
 
-  /**
-   * Drains the workers and waits for them, then cancels all calls. Close publishers first: they
-   * wait for their answers. A handler must not call this, because it would wait for itself.
-   */
+  /** Drains all workers, waits for them to terminate, and then cancels all calls. Close publishers first, so that their in-flight messages can complete. Must not be called from a handler, which would wait for itself. */
   @Override
   public void close() {
     workers.forEach(Worker::drain);
@@ -311,7 +282,7 @@ public final class BrokerClient implements AutoCloseable {
     }
   }
 
-  /** The addresses of the cluster, and how long to try. */
+  /** Configures a client's node addresses, credentials, timeouts and retries. */
   public static final class Builder {
     private final List<String> addresses;
     private ChannelCredentials credentials = InsecureChannelCredentials.create();
@@ -332,26 +303,19 @@ public final class BrokerClient implements AutoCloseable {
       this.addresses = addresses;
     }
 
-    /**
-     * Sets the credentials for TLS. {@code TlsChannelCredentials.create()} trusts the authorities
-     * that Java trusts; {@code newBuilder().trustManager(caPem).keyManager(certificatePem,
-     * keyPem).build()} trusts your own authority and presents a certificate. Default: no TLS.
-     */
+    /** Sets the TLS credentials. {@code TlsChannelCredentials.create()} uses the JVM's default trust store; {@code newBuilder().trustManager(caPem).keyManager(certificatePem, keyPem).build()} trusts your own certificate authority (CA) and presents a client certificate. Default: no TLS. */
     public Builder credentials(ChannelCredentials credentials) {
       this.credentials = credentials;
       return this;
     }
 
-    /**
-     * Sets what returns the bearer token for the next call or stream. It must return at once.
-     * Default: no token.
-     */
+    /** Sets the bearer token supplier, which is invoked for each call or stream and must not block. Default: no token. */
     public Builder token(Supplier<String> token) {
       this.interceptors = List.of(new BearerToken(token));
       return this;
     }
 
-    /** Sets what adds headers, such as a trace context, to each message on the caller's thread. */
+    /** Sets a callback that adds headers, such as a trace context, to each message. It runs on the caller's thread. */
     public Builder inject(Consumer<Map<String, String>> injector) {
       this.inject =
           message -> {
@@ -363,54 +327,40 @@ public final class BrokerClient implements AutoCloseable {
       return this;
     }
 
-    /** Sets what receives events for metrics and logs, in order and on a thread of its own. */
+    /** Sets an observer that receives client events for metrics and logging. Events are delivered in order on a dedicated thread. */
     public Builder observe(Consumer<ClientEvent> observer) {
       Notifications notifications = new Notifications("observer");
       this.observer = event -> notifications.post(() -> observer.accept(event));
       return this;
     }
 
-    /** Sets how long a call may take, including all its attempts; default 60 s. */
+    /** Sets the overall timeout of a call, including all retries. Default: 60 s. */
     public Builder timeout(Duration timeout) {
       this.timeout = timeout;
       return this;
     }
 
-    /**
-     * Sets how long a call, or a publisher's message, is repeated after every node has failed once.
-     * There are pauses between the attempts. Default: the timeout. With zero, a call fails as soon
-     * as each node has been tried once, or a node asks the client to wait; this suits interactive
-     * tools.
-     *
-     * <p>A call is repeated if its node went away, did not answer or cannot serve at the moment. A
-     * refusal is final. For subscriptions that break, {@link SubscriptionOptions#resumeFor} applies
-     * instead.
-     */
+    /**  Sets how long a call, or a publisher's message, is retried with backoff after every node has failed once. Default: the overall timeout. If zero, a call fails as soon as each node has been tried once or a node asks the client to back off, which suits interactive tools. 
+ * <p>A call is retried if its node is unreachable, unresponsive or temporarily unavailable. Other errors are not retried. For disconnected subscriptions, {@link SubscriptionOptions#resumeFor} applies instead.
+ */
     public Builder retryFor(Duration retryFor) {
       this.retryFor = retryFor;
       return this;
     }
 
-    /**
-     * Sets how long a node may take to answer before the next node is tried; default 5 s, and never
-     * more than the node's share of the timeout. A request gets 4 s more for each MiB, and the time
-     * doubles after each attempt that was too short.
-     */
+    /** Sets how long to wait for a response before trying the next node. Default: 5 s. An attempt never takes longer than the node's share of the overall timeout. The attempt timeout grows by 4 s per MiB of request size, and doubles after each attempt that times out. */
     public Builder attemptTimeout(Duration attemptTimeout) {
       this.attemptTimeout = attemptTimeout;
       return this;
     }
 
-    /**
-     * Sets how to create the channel to an address, for example with interceptors, a proxy or
-     * another transport. Replaces {@link #credentials}.
-     */
+    /** Sets a factory that creates the channel for an address, for example to use interceptors, a proxy or a different transport. Overrides {@link #credentials}. */
     public Builder connector(Function<String, ManagedChannelBuilder<?>> connector) {
       this.connector = connector;
       return this;
     }
 
-    /** Returns a client that has not connected yet. */
+    /** Builds the client, which connects on first use. */
     public BrokerClient build() {
       Duration retryTime = retryFor == null ? timeout : retryFor;
       return new BrokerClient(
@@ -426,9 +376,10 @@ public final class BrokerClient implements AutoCloseable {
       return connector
           .apply(address)
           .intercept(interceptors)
-          // Callbacks here only hand over to other threads; an executor's thread would cost more.
+          // The callbacks only hand off work to other threads, so an executor would just add
+          // overhead.
           .directExecutor()
-          // The client repeats calls itself, because it knows the other nodes.
+          // The client implements its own retries, because it can fail over to other nodes.
           .disableRetry()
           .defaultServiceConfig(ANY_ADDRESS)
           .maxInboundMessageSize(MAX_ANSWER_BYTES)

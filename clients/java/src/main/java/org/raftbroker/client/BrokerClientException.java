@@ -18,10 +18,7 @@ import java.util.OptionalLong;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A failed call: a node refused it, or no node answered in time. {@link #code} and {@link #reason}
- * are defined by the public contract; the message is for people.
- */
+/** Indicates that a node rejected a call, or that no node responded in time. {@link #code} and {@link #reason} are part of the public API; the message is only meant for humans. */
 public final class BrokerClientException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
@@ -52,14 +49,14 @@ public final class BrokerClientException extends RuntimeException {
             .map(delay -> Duration.ofSeconds(delay.getSeconds(), delay.getNanos()));
   }
 
-  /** Converts the failure of a call to {@code node}, such as on {@link BrokerClient#channel}. */
+  /** Converts the error from a call to {@code node}, such as a call made through {@link BrokerClient#channel}. */
   public static BrokerClientException of(Throwable failure, String node) {
     StatusRuntimeException e =
         failure instanceof StatusRuntimeException known
             ? known
             : Status.fromThrowable(failure).asRuntimeException();
     String description = Objects.requireNonNullElse(e.getStatus().getDescription(), "");
-    // A proxy that loses its node resets the stream, which gRPC reports as INTERNAL.
+    // A proxy that loses its upstream node resets the stream, which gRPC reports as INTERNAL.
     boolean reset = e.getStatus().getCode() == Code.INTERNAL && description.contains("RST_STREAM");
     return new BrokerClientException(
         node + ": " + e.getMessage(),
@@ -70,14 +67,14 @@ public final class BrokerClientException extends RuntimeException {
         e);
   }
 
-  /** Converts the refusal of a single message on a stream. */
+  /** Converts the error status of a single message on a stream. */
   public static BrokerClientException of(com.google.rpc.Status refusal, String node) {
     Code code = Status.fromCodeValue(refusal.getCode()).getCode();
     String message = node + ": " + code + ": " + refusal.getMessage();
     return new BrokerClientException(message, code, node, refusal.getMessage(), refusal, null);
   }
 
-  /** Returns the failure of a call that got no answer in time. */
+  /** Returns the exception for a call that timed out. */
   static BrokerClientException timeout(String message, String node) {
     return new BrokerClientException(message, Code.DEADLINE_EXCEEDED, node, message, null, null);
   }
@@ -87,38 +84,36 @@ public final class BrokerClientException extends RuntimeException {
     return code;
   }
 
-  /**
-   * Returns the reason as listed in {@code docs/reference/errors.md}; empty if no node gave one.
-   */
+  /** Returns the error reason as listed in {@code docs/reference/errors.md}, or an empty string if no node provided a reason. */
   public String reason() {
     return reason;
   }
 
-  /** Returns the node that refused or failed, as {@code host:port}; empty if none in particular. */
+  /** Returns the {@code host:port} of the node that failed or rejected the call, or an empty string if the error is not specific to a node. */
   public String node() {
     return node;
   }
 
-  /** Returns the text of the node or the transport, without code and node; may be empty. */
+  /** Returns the error description from the node or transport, without the status code and address. May be empty. */
   public String description() {
     return description;
   }
 
-  /** Returns how long the node wants the client to wait before it repeats the call. */
+  /** Returns how long the node asked the client to wait before retrying. */
   public Optional<Duration> retryAfter() {
     return retryAfter;
   }
 
-  /** Returns the subject's highest id after {@code UNEXPECTED_LAST_ID}. */
+  /** Returns the subject's highest ID if the reason is {@code UNEXPECTED_LAST_ID}. */
   public OptionalLong lastId() {
     return lastId == null ? OptionalLong.empty() : OptionalLong.of(Long.parseLong(lastId));
   }
 
-  /** Returns whether the node went away, cannot serve or did not answer: another may succeed. */
+  /** Returns whether the node is unreachable, unavailable or unresponsive, in which case another node may succeed. */
   public boolean isOutage() {
     return switch (code) {
-      // A killed node cancels its calls; nothing else does while the caller waits. gRPC reports
-      // UNKNOWN if the connection turns out to be closed when the call starts.
+      // While the caller is still waiting, CANCELLED can only mean that the node was killed. gRPC
+      // reports UNKNOWN if the connection turns out to be closed when the call starts.
       case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, UNKNOWN -> true;
       default -> false;
     };
@@ -137,12 +132,12 @@ public final class BrokerClientException extends RuntimeException {
     return false;
   }
 
-  /** Returns whether the call certainly had no effect and may succeed when repeated. */
+  /** Returns whether the call is known to have had no effect and may succeed if retried. */
   boolean isHarmless() {
     return wantsPause() || neverSent();
   }
 
-  /** Returns whether the node is healthy and accepts the call again after a pause. */
+  /** Returns whether the node is healthy and asks the client to retry after a delay. */
   boolean wantsPause() {
     return code == Code.RESOURCE_EXHAUSTED && retryAfter.isPresent();
   }

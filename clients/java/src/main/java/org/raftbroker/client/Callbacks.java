@@ -8,24 +8,19 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Completes the futures that callers hold, and so runs their callbacks. A callback may block: it
- * never delays the client's own threads, and other futures only for a moment. One thread runs all
- * callbacks that are fast. A second one stands by, and takes over when the first is stuck. Idle
- * threads end by themselves. Thread-safe.
- */
+/** Completes the futures returned to callers, which runs their callbacks. A blocking callback never delays the client's internal threads, and delays other futures only briefly. A single thread runs all fast callbacks, and a standby thread takes over if that thread blocks. Idle threads exit. Thread-safe. */
 final class Callbacks {
   private static final long STUCK_NANOS = 1_000_000;
 
   private final Executor threads = Executors.newCachedThreadPool(new Daemons("callback"));
 
-  // Guarded by this. Has at most one element for each call or message in progress.
+  // Guarded by this. Holds at most one element per in-flight call or message.
   private final Queue<Runnable> waiting = new ArrayDeque<>();
   private long begun;
   private int running;
   private boolean hasStandby;
 
-  /** Returns the caller's copy of one of the client's futures. Cancelling it cancels the call. */
+  /** Returns a caller-facing copy of an internal future. Cancelling the copy cancels the call. */
   <T> CompletableFuture<T> handOver(CompletableFuture<T> own) {
     CompletableFuture<T> copy = new CompletableFuture<>();
     var unused =
@@ -60,7 +55,7 @@ final class Callbacks {
     }
   }
 
-  /** Returns how many completions have begun; -1 if the standby should stop watching, and work. */
+  /** Returns the number of completions started, or -1 if the standby thread should stop monitoring and take over. */
   private synchronized long watch(long seen) {
     if (running > 0 && begun != seen && !waiting.isEmpty()) {
       return begun;

@@ -3,15 +3,12 @@ package org.raftbroker.client;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/**
- * An attempt of a call, a frame received on a stream, or the break of a stream. A settlement that a
- * node refuses is a failed {@code Settle}.
- *
- * @param method the name in the contract, such as {@code Publish}
+/**  Describes a call attempt, a frame received on a stream, or a stream failure. A rejected settlement is reported as a failed {@code Settle}.
+ * @param method the RPC name, such as {@code Publish}
  * @param node the address that was called
- * @param count how many answers or messages arrived
- * @param duration how long the attempt took; zero for streams
- * @param failure null after a success
+ * @param count the number of responses or messages received
+ * @param duration the duration of the attempt; zero for streams
+ * @param failure the error, or null on success
  */
 public record ClientEvent(
     String method,

@@ -6,15 +6,12 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/**
- * The channel to one address. The address may be a name for several nodes, or a proxy, so another
- * connection to it may reach a node that works. Thread-safe.
- */
+/** The channel to one address. The address may resolve to several nodes or point to a proxy, so reconnecting may reach a healthy node. Thread-safe. */
 final class Connection {
-  /** A connection gets this long before it is replaced. Many calls may fail at the same time. */
+  /** Minimum age of a connection before it is replaced, because many calls may fail at the same time. */
   private static final Duration SHORTEST_LIFE = Duration.ofSeconds(1);
 
-  /** A frozen node accepts a connection and never answers; gRPC would wait for it for ever. */
+  /** A frozen node accepts connections but never responds, and gRPC would wait for it forever. */
   private static final int MAX_HANDSHAKES = 4;
 
   private final ManagedChannel channel;
@@ -30,10 +27,7 @@ final class Connection {
     return channel;
   }
 
-  /**
-   * Makes later calls look up the name again, and connect to any of its addresses. Running calls
-   * finish on the old connection.
-   */
+  /** Makes subsequent calls resolve the host name again and connect to any of its addresses. In-flight calls finish on the old connection. */
   void renew() {
     renew(MAX_HANDSHAKES);
   }

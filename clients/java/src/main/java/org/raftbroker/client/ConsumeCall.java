@@ -11,15 +11,9 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
 
-/**
- * One Consume call at one node; a {@link Worker} uses one after the other, under its lock. It reads
- * without flow control, because the worker's concurrency bounds what the node sends.
- */
+/** A single Consume call to one node. A {@link Worker} uses one call at a time, under its lock. Reads need no flow control, because the worker's concurrency limits how much the node sends. */
 final class ConsumeCall {
-  /**
-   * Nodes send a status every 2 s, but a large message on a slow link takes longer. Keepalive,
-   * which sees single bytes, ends a dead connection sooner.
-   */
+  /** Nodes send a status every 2 s, but a large message on a slow link takes longer. Keepalive, which works at the byte level, detects a dead connection sooner. */
   private static final Duration LONGEST_SILENCE = Duration.ofSeconds(25);
 
   private final String node;
@@ -34,7 +28,7 @@ final class ConsumeCall {
     this.deadlineNanos = System.nanoTime() + timeout.toNanos();
   }
 
-  /** Starts the call. The callbacks run on the transport's thread; code OK is a regular end. */
+  /** Starts the call. The callbacks run on the transport's thread; status OK means normal completion. */
   void start(
       ConsumeRequest first,
       BiConsumer<ConsumeCall, ConsumeResponse> onFrame,
@@ -61,7 +55,7 @@ final class ConsumeCall {
     return node;
   }
 
-  /** Records that a frame has arrived. The next one may take at least the client's timeout. */
+  /** Records that a frame has arrived, and allows at least the client's timeout for the next frame. */
   void heard(Duration timeout) {
     deadlineNanos = System.nanoTime() + Math.max(LONGEST_SILENCE.toNanos(), timeout.toNanos());
   }
@@ -74,7 +68,7 @@ final class ConsumeCall {
     call.sendMessage(frame);
   }
 
-  /** Sends nothing more. The node releases what the worker holds, answers and ends the call. */
+  /** Half-closes the call. The node releases the worker's leases, responds and completes the call. */
   void leave() {
     left = true;
     call.halfClose();

@@ -2,7 +2,7 @@ package org.raftbroker.client;
 
 import java.util.concurrent.ThreadFactory;
 
-/** Creates the client's threads, which do not keep a program running. */
+/** Creates the client's daemon threads, which do not prevent the JVM from exiting. */
 record Daemons(String role) implements ThreadFactory {
   @Override
   public Thread newThread(Runnable task) {

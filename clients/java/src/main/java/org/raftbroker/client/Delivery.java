@@ -9,11 +9,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/**
- * One attempt to process a message of a group. {@link #retry}, {@link #release} and {@link
- * #deadLetter} choose the outcome. The last choice is sent when the handler ends, even if it
- * throws. A duration below zero counts as zero, and one above 366 days as 366 days. Thread-safe.
- */
+/** One attempt to process a message from a consumer group. {@link #retry}, {@link #release} and {@link #deadLetter} set the outcome. The last outcome set is sent when the handler finishes, even if it throws. Durations are clamped to between zero and 366 days. Thread-safe. */
 public final class Delivery {
   private final LeasedMessage leased;
   private final BooleanSupplier lost;
@@ -24,40 +20,34 @@ public final class Delivery {
     this.lost = lost;
   }
 
-  /** Returns the message, with its subject, id, body and headers. */
+  /** Returns the message, with its subject, ID, body and headers. */
   public MessageResponse message() {
     return leased.getMessage();
   }
 
-  /** Returns the lease, as {@link WorkerListener#settled} will see it in the settlement. */
+  /** Returns the lease, which identifies this delivery in the settlement passed to {@link WorkerListener#settled}. */
   public Lease lease() {
     return leased.getLease();
   }
 
-  /** Returns 1 in the first attempt. Each failed attempt adds 1. */
+  /** Returns the attempt number, which starts at 1 and increases with each failed attempt. */
   public int attempt() {
     return lease().getAttempt();
   }
 
-  /** Returns why the previous attempt failed; empty in the first attempt. */
+  /** Returns the reason why the previous attempt failed, or an empty string on the first attempt. */
   public String lastFailure() {
     return leased.getLastFailure();
   }
 
-  /**
-   * Returns whether the handler must stop, because another worker may get the message: the lease is
-   * lost, no node has confirmed it in time, or the handler has reached its timeout. The worker also
-   * interrupts the handler's thread. Stop with an exception, because returning may acknowledge.
-   */
+  /** Returns whether the handler must stop because the message may be redelivered to another worker. This happens if the lease is lost, no node confirms the lease in time, or the handler times out. The worker also interrupts the handler's thread. Stop by throwing an exception, because returning normally may acknowledge the message. */
   public boolean isLost() {
     return lost.getAsBoolean();
   }
 
-  /**
-   * Counts the attempt as failed. After its last attempt, the message becomes a dead letter.
-   *
-   * @param delay when the message returns; zero: after the group's backoff
-   */
+  /**  Marks the attempt as failed. If no attempts remain, the message becomes a dead letter.
+ * @param delay the redelivery delay, or zero to use the group's backoff
+ */
   public void retry(Duration delay, String reason) {
     chosen = Settlements.of(lease(), Action.RETRY, delay, reason);
   }
@@ -67,7 +57,7 @@ public final class Delivery {
     chosen = Settlements.of(lease(), Action.RELEASE, delay, "");
   }
 
-  /** Makes the message a dead letter, without further attempts. */
+  /** Dead-letters the message without further attempts. */
   public void deadLetter(String reason) {
     chosen = Settlements.of(lease(), Action.DEAD_LETTER, Duration.ZERO, reason);
   }

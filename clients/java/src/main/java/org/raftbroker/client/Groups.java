@@ -32,10 +32,7 @@ import org.raftbroker.proto.admin.SeekGroupRequest;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.proto.admin.WorkerDescription;
 
-/**
- * Administers groups and their dead letters. One that does not exist gives {@code GROUP_NOT_FOUND}
- * or {@code DEAD_LETTER_NOT_FOUND}. Thread-safe.
- */
+/** The admin API for consumer groups and their dead letters. Calls fail with {@code GROUP_NOT_FOUND} or {@code DEAD_LETTER_NOT_FOUND} if the group or dead letter does not exist. Thread-safe. */
 public final class Groups {
   private final BrokerClient client;
 
@@ -48,10 +45,7 @@ public final class Groups {
     return create(group, settings, GroupStart.newBuilder().setEarliest(true).build());
   }
 
-  /**
-   * Creates a group, or keeps an existing one as it is. Fails with {@code GROUP_EXISTS} if that has
-   * other subjects, another order or another fairness depth.
-   */
+  /** Creates a group, or leaves an existing group unchanged. Fails with {@code GROUP_EXISTS} if the existing group differs in its subjects, ordering or fairness depth. */
   public CompletableFuture<GroupDescription> create(
       String group, GroupSettings settings, GroupStart start) {
     var request =
@@ -63,29 +57,29 @@ public final class Groups {
     return client.call(AdminGrpc.getCreateGroupMethod(), request, ALWAYS);
   }
 
-  /** Changes the settings that are set. */
+  /** Updates a group's settings. Unset fields are left unchanged. */
   public CompletableFuture<GroupDescription> update(String group, GroupSettings settings) {
     var request = UpdateGroupRequest.newBuilder().setName(group).setSettings(settings).build();
     return client.call(AdminGrpc.getUpdateGroupMethod(), request, ALWAYS);
   }
 
-  /** Stops deliveries. Workers can still settle what they hold. */
+  /** Pauses delivery. Workers can still settle the messages that they hold. */
   public CompletableFuture<GroupDescription> pause(String group) {
     return update(group, GroupSettings.newBuilder().setPaused(true).build());
   }
 
-  /** Ends a pause. */
+  /** Resumes delivery for a paused group. */
   public CompletableFuture<GroupDescription> resume(String group) {
     return update(group, GroupSettings.newBuilder().setPaused(false).build());
   }
 
-  /** Describes a group, with its backlog. */
+  /** Describes a group, including its backlog. */
   public CompletableFuture<GroupDescription> describe(String group) {
     var request = DescribeGroupRequest.newBuilder().setName(group).build();
     return client.call(AdminGrpc.getDescribeGroupMethod(), request, ALWAYS);
   }
 
-  /** Returns the groups, sorted by name. Waits for a page at a time. */
+  /** Returns the groups, sorted by name. The stream blocks while it fetches each page. */
   public Stream<GroupDescription> list() {
     return new Pages<>(
             client,
@@ -95,12 +89,12 @@ public final class Groups {
         .stream().flatMap(page -> page.getGroupsList().stream());
   }
 
-  /** Moves all subjects of a group. Workers lose their leases. */
+  /** Moves the group's cursor in all of its subjects. Workers lose their leases. */
   public CompletableFuture<GroupDescription> seek(String group, GroupStart start) {
     return seek(SeekGroupRequest.newBuilder().setName(group).setStart(start));
   }
 
-  /** Moves one subject of a group, so that {@code id} is delivered next. */
+  /** Moves the group's cursor in one subject, so that {@code id} is delivered next. */
   public CompletableFuture<GroupDescription> seek(String group, String subject, long id) {
     var request = SeekGroupRequest.newBuilder().setName(group);
     request.getMessageBuilder().setSubject(subject).setId(id);
@@ -108,11 +102,11 @@ public final class Groups {
   }
 
   private CompletableFuture<GroupDescription> seek(SeekGroupRequest.Builder request) {
-    // A second seek would deliver messages again that were settled in between.
+    // A repeated seek would redeliver messages that were settled in the meantime.
     return client.call(AdminGrpc.getSeekGroupMethod(), request.build(), IF_NOT_APPLIED);
   }
 
-  /** Deletes a group with its dead letters, and ends its workers. Subjects keep their messages. */
+  /** Deletes a group and its dead letters, and terminates its workers. The messages in its subjects are not deleted. */
   public CompletableFuture<Void> delete(String group) {
     var request = DeleteGroupRequest.newBuilder().setName(group).build();
     return UnaryCall.map(
@@ -127,9 +121,7 @@ public final class Groups {
         ListWorkersResponse::getWorkersList);
   }
 
-  /**
-   * Returns the messages that will be tried again, by subject and id. Waits for a page at a time.
-   */
+  /** Returns the messages awaiting a retry, sorted by subject and ID. The stream blocks while it fetches each page. */
   public Stream<Retry> retries(String group) {
     return new Pages<>(
             client,
@@ -139,7 +131,7 @@ public final class Groups {
         .stream().flatMap(page -> page.getRetriesList().stream());
   }
 
-  /** Returns how far each group has come in a subject, sorted by group. */
+  /** Returns each group's position in a subject, sorted by group name. */
   public CompletableFuture<List<Position>> positions(String subject) {
     var request = ListPositionsRequest.newBuilder().setSubject(subject).build();
     return UnaryCall.map(
@@ -147,7 +139,7 @@ public final class Groups {
         ListPositionsResponse::getPositionsList);
   }
 
-  /** Returns the dead letters without bodies, by subject and id. Waits for a page at a time. */
+  /** Returns the dead letters without their bodies, sorted by subject and ID. The stream blocks while it fetches each page. */
   public Stream<DeadLetter> deadLetters(String group) {
     return new Pages<>(
             client,
@@ -163,7 +155,7 @@ public final class Groups {
     return client.call(AdminGrpc.getReadDeadLetterMethod(), letter(group, subject, id), ALWAYS);
   }
 
-  /** Delivers a dead letter to its group again, and removes it. Returns the id that it gets. */
+  /** Redelivers a dead letter to its group and removes the dead letter. Returns the ID assigned to the resent message. */
   public CompletableFuture<Long> resendDeadLetter(String group, String subject, long id) {
     var request = letter(group, subject, id);
     return UnaryCall.map(

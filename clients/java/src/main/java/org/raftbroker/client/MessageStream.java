@@ -18,13 +18,9 @@ import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
-/**
- * One SubscribeBatches call at one node, read by one thread; a {@link Subscription} uses one after
- * the other. It requests more frames from the transport only when frames are taken, so a slow
- * reader slows the node down instead of filling memory.
- */
+/** A single SubscribeBatches call to one node, read by one thread. A {@link Subscription} uses one stream at a time. More frames are requested from the transport only as frames are consumed, so a slow reader applies backpressure instead of filling memory. */
 public final class MessageStream implements AutoCloseable {
-  /** A frame has up to 64 KiB, or one larger message. */
+  /** A frame holds up to 64 KiB, or one larger message. */
   private static final int WINDOW_FRAMES = 16;
 
   /** Frames are requested in groups: each request costs a task on the transport's thread. */
@@ -68,11 +64,9 @@ public final class MessageStream implements AutoCloseable {
     return stream;
   }
 
-  /**
-   * Waits until the subscription is in place.
-   *
-   * @throws StatusRuntimeException if the subscription is refused or the timeout passes
-   */
+  /**  Waits until the subscription is established.
+ * @throws StatusRuntimeException if the subscription is rejected or the timeout expires
+ */
   public void awaitInPlace(Duration timeout) throws InterruptedException {
     Event event = events.poll(timeout.toNanos(), TimeUnit.NANOSECONDS);
     if (event == null) {
@@ -83,7 +77,7 @@ public final class MessageStream implements AutoCloseable {
     }
   }
 
-  /** Returns whether {@link #take} would return without waiting. */
+  /** Returns whether {@link #take} would return without blocking. */
   public boolean ready() {
     return batch.hasNext() || !events.isEmpty();
   }

@@ -11,13 +11,9 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The nodes that a client knows, and a channel to each, created on first use. All calls use one
- * node until it fails, so that their order is kept. Only publishes go to the leader if a node names
- * it. Thread-safe.
- */
+/** The client's known nodes, each with a lazily created channel. To preserve ordering, all calls use the same node until it fails. The exception is publishes, which go to the leader once a node has returned a leader hint. Thread-safe. */
 final class Nodes implements AutoCloseable {
-  // In the order in which to try them: a node that fails becomes the last one.
+  // In failover order. A node that fails moves to the end.
   private final List<String> addresses;
   private final Function<String, Connection> connect;
   private final Map<String, Connection> connections = new HashMap<>();
@@ -35,12 +31,12 @@ final class Nodes implements AutoCloseable {
     this.observer = observer;
   }
 
-  /** Returns whether any node has ever answered, which shows that the addresses are right. */
+  /** Returns whether any node has ever responded, which confirms that the addresses are correct. */
   boolean haveAnswered() {
     return answered;
   }
 
-  /** Learns from an event, and passes it to the observer. */
+  /** Updates the node state from an event and passes the event to the observer. */
   void report(ClientEvent event) {
     BrokerClientException failure = event.failure();
     if (failure == null || !failure.reason().isEmpty()) {
@@ -49,7 +45,7 @@ final class Nodes implements AutoCloseable {
     observer.accept(event);
   }
 
-  /** Ends gRPC's own pauses between connection attempts, which grow to two minutes. */
+  /** Resets gRPC's connection backoff, which can grow to two minutes. */
   synchronized void reconnect() {
     connections.values().forEach(connection -> connection.channel().resetConnectBackoff());
   }
@@ -68,21 +64,17 @@ final class Nodes implements AutoCloseable {
     return addresses.get(0);
   }
 
-  /** Returns the node to publish at: the leader if it is known, otherwise the current node. */
+  /** Returns the node to publish to: the leader if it is known, otherwise the current node. */
   synchronized String toPublishAt() {
     return leader == null ? current() : leader;
   }
 
-  /**
-   * Publishes at the leader from now on, because other nodes only forward to it. Returns false if
-   * that is not possible: a node whose address the client was not given, or to which it is not
-   * connected, may be out of reach. {@code named} is empty if the node that answered leads.
-   */
+  /** Routes subsequent publishes to the leader, to avoid forwarding. Returns false if the leader's address is not configured or not connected, because the leader may then be unreachable. {@code named} is empty if the responding node is the leader. */
   synchronized boolean follow(String named) {
     if (closed || !addresses.contains(named)) {
       return false;
     }
-    // If it is not connected yet, this connects it, and a later answer names it again.
+    // Starts connecting if necessary. A later response will repeat the leader hint.
     boolean connected = channel(named).getState(true) == ConnectivityState.READY;
     if (connected) {
       leader = named;
@@ -90,7 +82,7 @@ final class Nodes implements AutoCloseable {
     return connected;
   }
 
-  /** Tries all other nodes before this one, and then this one on a new connection. */
+  /** Moves the node to the end of the failover order and replaces its connection. */
   void failed(String node) {
     Connection used;
     synchronized (this) {

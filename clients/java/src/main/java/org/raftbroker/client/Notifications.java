@@ -9,10 +9,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/**
- * Calls an observer or a listener in order, on a thread of its own, so that it cannot stop the
- * client. If it falls too far behind, it misses events. Thread-safe.
- */
+/** Delivers events to an observer or listener in order, on a dedicated thread, so that the receiver cannot block the client. Events are dropped if the receiver falls too far behind. Thread-safe. */
 final class Notifications {
   private static final int MAX_WAITING = 100_000;
   private static final long IDLE_SECONDS = 10;
@@ -21,7 +18,7 @@ final class Notifications {
   private final Executor thread;
   private final AtomicBoolean dropped = new AtomicBoolean();
 
-  /** Starts no thread yet; {@code receiver} names it in the log. */
+  /** Creates the queue without starting a thread. {@code receiver} is the name used in log messages. */
   Notifications(String receiver) {
     this.receiver = receiver;
     this.thread =
@@ -35,7 +32,7 @@ final class Notifications {
             (task, full) -> drop());
   }
 
-  /** Queues a call of the receiver. What it throws is logged. */
+  /** Queues a call to the receiver. Exceptions from the call are logged. */
   void post(Runnable call) {
     thread.execute(
         () -> {
@@ -47,7 +44,7 @@ final class Notifications {
         });
   }
 
-  /** Waits until the calls posted so far have ended, but no longer than {@code bound}. */
+  /** Waits until the calls posted so far have completed, but no longer than {@code bound}. */
   void flush(Duration bound) throws InterruptedException {
     CountDownLatch reached = new CountDownLatch(1);
     post(reached::countDown);

@@ -5,14 +5,12 @@ import java.util.Base64;
 import java.util.concurrent.atomic.AtomicLong;
 import org.raftbroker.proto.PublishRequest;
 
-/**
- * Generates unique idempotency keys. They start with {@code #} and count up: nodes store dozens of
- * such keys in one row, which is several times less work than random keys. Thread-safe.
- */
+/** Generates unique idempotency keys. The keys start with {@code #} and are sequential, so nodes can store dozens of them in one row, which is several times cheaper than storing random keys. Thread-safe. */
 final class OwnKeys {
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  // Keys share a row if only their last character differs, so that one has all visible values.
+  // Keys share a row if they differ only in the last character, so that position cycles through all
+  // visible characters.
   private static final char FIRST_END = '!';
   private static final int ENDS = '~' - FIRST_END + 1;
 

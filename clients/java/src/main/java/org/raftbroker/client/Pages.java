@@ -6,18 +6,16 @@ import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/**
- * The pages of a list of the administration.
- *
- * @param request makes the request for a page token
- * @param nextToken reads the next page's token from a page
+/**  Iterates over a paginated admin RPC.
+ * @param request builds the request for a page token
+ * @param nextToken extracts the next page token from a response
  */
 record Pages<Q, A>(
     BrokerClient client,
     MethodDescriptor<Q, A> method,
     Function<String, Q> request,
     Function<A, String> nextToken) {
-  /** Returns the pages. Waits for a page at a time. */
+  /** Returns the pages. The stream blocks while it fetches each page. */
   Stream<A> stream() {
     return Stream.iterate(
             Optional.of(page("")),

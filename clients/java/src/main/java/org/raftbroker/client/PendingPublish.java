@@ -3,11 +3,9 @@ package org.raftbroker.client;
 import java.util.concurrent.CompletableFuture;
 import org.raftbroker.proto.PublishRequest;
 
-/**
- * A message that has no answer yet.
- *
- * @param retryUntilNanos until when it is sent again after all nodes have failed
- * @param deadlineNanos until when the publisher waits for an answer
+/**  A message that is awaiting its response.
+ * @param retryUntilNanos the deadline for retries once all nodes have failed
+ * @param deadlineNanos the deadline for a response
  */
 record PendingPublish(
     PublishRequest request, long retryUntilNanos, long deadlineNanos, CompletableFuture<Long> id) {

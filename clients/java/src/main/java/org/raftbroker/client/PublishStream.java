@@ -21,13 +21,8 @@ import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
 
-/**
- * Sends messages to a node and receives their answers, over a series of PublishStream calls. When a
- * call breaks, the next one sends all unanswered messages again, in order; their idempotency keys
- * prevent duplicates. {@link Publisher} limits the number of unanswered messages.
- *
- * <p>All methods except {@link #send} and {@link #close} run on the client's thread, which owns all
- * state here. gRPC's callbacks hand over to it.
+/**  Sends messages and receives their responses over a series of PublishStream calls. When a call fails, the next call resends all in-flight messages in order; their idempotency keys prevent duplicates. {@link Publisher} limits the number of in-flight messages. 
+ * <p>All methods except {@link #send} and {@link #close} run on the client thread, to which all state is confined. gRPC callbacks hand off to that thread.
  */
 final class PublishStream {
   private static final String METHOD = "PublishStream";
@@ -40,11 +35,11 @@ final class PublishStream {
   private final Duration attemptTimeout;
   private final ScheduledFuture<?> ticks;
 
-  // Messages from send that the client's thread has not picked up yet.
+  // Messages queued by send() that the client's thread has not picked up yet.
   private final Queue<PendingPublish> taken = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean drainDue = new AtomicBoolean();
 
-  // In the order in which the current call received them; answers arrive in the same order.
+  // In-flight messages, in the order sent on the current call. Responses arrive in the same order.
   private final Deque<PendingPublish> unanswered = new ArrayDeque<>();
   private final Rounds rounds;
   private @Nullable Attempt attempt;
@@ -61,7 +56,7 @@ final class PublishStream {
             () -> guarded(this::tick), TICK.toMillis(), TICK.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  /** Queues a message for sending. Any thread. */
+  /** Queues a message for sending. Thread-safe. */
   void send(PendingPublish message) {
     taken.add(message);
     if (drainDue.compareAndSet(false, true)) {
@@ -69,7 +64,7 @@ final class PublishStream {
     }
   }
 
-  /** Ends the call. Messages that are still unanswered fail. Any thread. */
+  /** Closes the call and fails all in-flight messages. Thread-safe. */
   void close() {
     ticks.cancel(false);
     run(
@@ -86,7 +81,7 @@ final class PublishStream {
   private void drain() {
     drainDue.set(false); // before polling: a message that arrives now starts another drain
     if (unanswered.isEmpty()) {
-      lastProgressNanos = System.nanoTime(); // an idle stream was not waiting for answers
+      lastProgressNanos = System.nanoTime(); // an idle stream was not waiting for responses
     }
     List<PendingPublish> fresh = drainTaken();
     if (attempt == null) {
@@ -106,7 +101,7 @@ final class PublishStream {
   }
 
   private void open() {
-    // Their time ended meanwhile, so they have failed.
+    // Drop messages that have timed out in the meantime.
     unanswered.removeIf(message -> message.id().isDone());
     if (pausing || unanswered.isEmpty()) {
       return;
@@ -124,7 +119,7 @@ final class PublishStream {
 
   private void onResults(Attempt from, PublishStreamResponse response) {
     if (from != attempt) {
-      return; // the answer belongs to an abandoned call
+      return; // the response belongs to an abandoned call
     }
     lastProgressNanos = System.nanoTime();
     nodes.report(ClientEvent.frame(METHOD, from.node, response.getResultsCount()));
@@ -148,12 +143,14 @@ final class PublishStream {
       }
     }
     if (outage != null) {
-      // This node cannot publish now, but another may. Keep the messages' order for it.
+      // This node cannot accept publishes now, but another node may. Preserve the order for the
+      // retry.
       elsewhere.forEach(unanswered::addFirst);
       from.cancel("this node cannot publish at the moment");
       onBroken(from, outage);
     } else if (!response.getLeader().equals(from.node) && nodes.follow(response.getLeader())) {
-      // The next call starts there when this one has answered everything, so the order is kept.
+      // To preserve ordering, switch to the leader only after this call has received all its
+      // responses.
       from.end();
     }
   }
@@ -203,10 +200,7 @@ final class PublishStream {
     open();
   }
 
-  /**
-   * After all nodes have failed, fails messages whose time for retries ends before the next
-   * attempt.
-   */
+  /** Fails the messages whose retry deadline is before the next attempt. Called after all nodes have failed. */
   private void failOutOfTime(BrokerClientException why, long nextNanos) {
     for (PendingPublish message : unanswered) {
       if (message.isOutOfTime(nextNanos) || rounds.isHopeless()) {
@@ -225,7 +219,7 @@ final class PublishStream {
     String node = attempt == null ? nodes.toPublishAt() : attempt.node;
     for (PendingPublish message : unanswered) {
       if (message.late(now)) {
-        // The message keeps its place in the queue, because its answer may still arrive.
+        // The message keeps its place in the queue, because its response may still arrive.
         message
             .id()
             .completeExceptionally(
@@ -254,7 +248,8 @@ final class PublishStream {
     try {
       thread.execute(() -> guarded(task));
     } catch (RejectedExecutionException e) {
-      // The client is closed. Its thread has failed the messages it owned; these came later.
+      // The client is closed. Its thread has failed the messages it owned; these messages were
+      // queued afterwards.
       BrokerClientException closed = closed(e);
       for (PendingPublish next = taken.poll(); next != null; next = taken.poll()) {
         next.id().completeExceptionally(closed);
@@ -262,7 +257,7 @@ final class PublishStream {
     }
   }
 
-  /** Runs a task after a pause. Only called on the client's thread, which may be shutting down. */
+  /** Runs a task after a delay. Only called on the client's thread, which may be shutting down. */
   private void later(Runnable task, Duration pause) {
     try {
       var unused = thread.schedule(() -> guarded(task), pause.toNanos(), TimeUnit.NANOSECONDS);
@@ -271,7 +266,7 @@ final class PublishStream {
     }
   }
 
-  /** Runs a task. If it throws because of a defect, all waiting callers get the exception. */
+  /** Runs a task. If it throws because of a bug, all waiting callers get the exception. */
   private void guarded(Runnable task) {
     try {
       task.run();
@@ -290,7 +285,7 @@ final class PublishStream {
         nodes.toPublishAt());
   }
 
-  /** One PublishStream call at one node. */
+  /** A single PublishStream call to one node. */
   private final class Attempt implements StreamObserver<PublishStreamResponse> {
     private final String node;
     private final StreamObserver<PublishStreamRequest> requests;
@@ -302,7 +297,7 @@ final class PublishStream {
       this.requests = BrokerGrpc.newStub(nodes.channel(node)).publishStream(this);
     }
 
-    /** Sends the messages, unless the call has ended: then the next call sends them. */
+    /** Sends the messages. If this call has ended, the next call sends them instead. */
     void send(Collection<PendingPublish> messages) {
       if (ended) {
         return;
@@ -329,7 +324,7 @@ final class PublishStream {
       requests.onNext(frame);
     }
 
-    /** Sends nothing more; the node still answers what it has received. */
+    /** Half-closes the call. The node still responds to the messages that it has received. */
     void end() {
       if (!ended) {
         ended = true;

@@ -11,16 +11,8 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.raftbroker.proto.PublishRequest;
 
-/**
- * A stream of publishes; the fastest way to publish. Messages published while a frame is being sent
- * travel together in the next frame, so batches form without a delay.
- *
- * <p>Every message has an idempotency key: its own or a generated one. If a node fails, all
- * unanswered messages are sent to the next node, in order, and are still published exactly once.
- * Messages of one subject get their ids in the order of the calls. The exception is a message that
- * a node refuses for the moment ({@code TOO_MANY_PENDING}): it is sent again after the accepted
- * ones.
- *
+/**  A streaming publisher, which is the fastest way to publish. Messages published while a frame is being sent are batched into the next frame, so batching adds no delay. 
+ * <p>An idempotency key is generated for each message that has none. If a node fails, all in-flight messages are resent to the next node in order, and are still published exactly once. Within a subject, IDs are assigned in call order. The exception is a message that is temporarily rejected with {@code TOO_MANY_PENDING}, which is resent after the accepted messages. 
  * <p>Thread-safe.
  */
 public final class Publisher implements AutoCloseable {
@@ -34,8 +26,7 @@ public final class Publisher implements AutoCloseable {
   private final Consumer<Publisher> onClose;
   private final OwnKeys keys = new OwnKeys();
 
-  // Guarded by this.
-  // The callers' futures, from the oldest one that may be incomplete.
+  // Guarded by this. The callers' futures, starting with the oldest that may be incomplete.
   private final Deque<CompletableFuture<Long>> ids = new ArrayDeque<>();
   private int unanswered;
   private long unansweredBytes;
@@ -55,20 +46,16 @@ public final class Publisher implements AutoCloseable {
     this.onClose = onClose;
   }
 
-  /** Publishes a message with this body; see {@link #publish(PublishRequest)}. */
+  /** Publishes a message with the given body; see {@link #publish(PublishRequest)}. */
   public CompletableFuture<Long> publish(String subject, ByteString body)
       throws InterruptedException {
     return publish(PublishRequest.newBuilder().setSubject(subject).setBody(body).build());
   }
 
-  /**
-   * Publishes one message. Blocks while 10,000 messages or 16 MiB are unanswered.
-   *
-   * @return the message's id; fails with {@link BrokerClientException} if a node refuses the
-   *     message or none answers in time. Without an answer, the message may or may not have been
-   *     published
-   * @throws IllegalArgumentException if a text of the message has a lone surrogate
-   */
+  /**  Publishes a message. Blocks while 10,000 messages or 16 MiB are in flight.
+ * @return a future for the message ID. It fails with {@link BrokerClientException} if a node rejects the message or no node responds in time. If there was no response, the message may or may not have been published
+ * @throws IllegalArgumentException if a string in the message contains an unpaired surrogate
+ */
   public CompletableFuture<Long> publish(PublishRequest message) throws InterruptedException {
     PublishRequest request = Texts.checked(inject.apply(message));
     synchronized (this) {
@@ -96,7 +83,7 @@ public final class Publisher implements AutoCloseable {
     }
   }
 
-  /** Waits until all messages published so far are answered or have failed. */
+  /** Blocks until all messages published so far have been acknowledged or have failed. */
   public void flush() throws InterruptedException {
     awaitAnswers(Long.MAX_VALUE);
   }
@@ -111,7 +98,7 @@ public final class Publisher implements AutoCloseable {
     var unusedInTime = answered.await(nanos, TimeUnit.NANOSECONDS);
   }
 
-  /** Refuses new messages, and waits for unanswered ones for at most the timeout. */
+  /** Stops accepting messages and waits for in-flight messages, up to the client's timeout. */
   @Override
   public void close() {
     refuseNewMessages();
@@ -124,7 +111,7 @@ public final class Publisher implements AutoCloseable {
     onClose.accept(this);
   }
 
-  /** Ends the stream at once. Unanswered messages fail. */
+  /** Closes the stream immediately and fails all in-flight messages. */
   void abort() {
     refuseNewMessages();
     stream.close();

@@ -17,17 +17,14 @@ import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.LeasedMessage;
 
-/**
- * One call of {@link BrokerClient#receive}, on the caller's thread. It has a session of its own, so
- * that it can release messages without touching those of other calls.
- */
+/** Executes one {@link BrokerClient#receive} call on the caller's thread. Each call has its own session, so that it can release messages without affecting other calls. */
 final class Receive {
   private static final String METHOD = "Receive";
 
   /** A grant needs a commit, so a shorter wait could miss messages that are ready. */
   private static final Duration SHORTEST_WAIT = Duration.ofMillis(250);
 
-  /** How long the first message waits for others. */
+  /** How long to wait for more messages after the first has arrived. */
   private static final Duration LINGER = Duration.ofMillis(50);
 
   /** Nodes send a status at least every 2 s, but a large message takes longer. */
@@ -41,7 +38,7 @@ final class Receive {
   private final int max;
   private final List<LeasedMessage> messages = new ArrayList<>();
 
-  // The wait counts from the first frame.
+  // The wait time starts when the first frame arrives.
   private boolean accepted;
   private long beganNanos;
   private Duration wait;
@@ -127,10 +124,7 @@ final class Receive {
     frame.getBatchesList().forEach(batch -> messages.addAll(batch.getMessagesList()));
   }
 
-  /**
-   * Releases the messages that were on their way when the call ended. A new stream of the session
-   * does that. It must receive nothing itself: so it is full, or it drains and leaves.
-   */
+  /** Releases the messages that were in flight when the call ended, by opening a new stream for the session. That stream must not receive messages, so it either has no free capacity, or drains and leaves. */
   private void releaseUnread() throws InterruptedException {
     String node = nodes.current();
     messages.forEach(message -> self.addHeld(message.getLease()));
@@ -146,7 +140,7 @@ final class Receive {
         frame = frames.next(Duration.ofNanos(end - System.nanoTime()));
       } while (frame != null && messages.isEmpty());
     } catch (BrokerClientException ended) {
-      // If it has failed, their leases expire.
+      // If the release failed, the leases simply expire.
     }
   }
 
@@ -156,12 +150,12 @@ final class Receive {
     return next;
   }
 
-  /** The answers to one request. The concurrency bounds what the node sends. */
+  /** The response stream of one request. The concurrency limits how much the node sends. */
   private final class Frames extends ClientCall.Listener<ConsumeResponse> implements AutoCloseable {
     private final String node;
     private final ClientCall<?, ConsumeResponse> call;
 
-    // Frames, and at last an exception.
+    // Holds frames, followed by a terminal exception.
     private final BlockingQueue<Object> events = new LinkedBlockingQueue<>();
 
     <Q> Frames(String node, MethodDescriptor<Q, ConsumeResponse> method, Q request) {

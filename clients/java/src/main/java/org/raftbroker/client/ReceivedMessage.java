@@ -10,12 +10,7 @@ import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/**
- * A message from {@link BrokerClient#receive}. Settle or extend it within the group's lease. Each
- * future completes when a majority has the settlement on disk. It fails with {@code LEASE_LOST} if
- * the lease is over; after a node's failure, the call's own first attempt may have ended it.
- * Durations are limited to 0 to 366 days. Thread-safe.
- */
+/** A message returned by {@link BrokerClient#receive}. Settle the message or extend its lease before the lease expires. Each future completes once a majority of replicas has persisted the settlement, and fails with {@code LEASE_LOST} if the lease has ended. After a node failure, that error can also mean that the call's first attempt took effect. Durations are clamped to between zero and 366 days. Thread-safe. */
 public final class ReceivedMessage {
   private final BrokerClient client;
   private final String group;
@@ -27,17 +22,17 @@ public final class ReceivedMessage {
     this.leased = leased;
   }
 
-  /** Returns the message, with its subject, id, body and headers. */
+  /** Returns the message, with its subject, ID, body and headers. */
   public MessageResponse message() {
     return leased.getMessage();
   }
 
-  /** Returns 1 in the first attempt. Each failed attempt adds 1. */
+  /** Returns the attempt number, which starts at 1 and increases with each failed attempt. */
   public int attempt() {
     return leased.getLease().getAttempt();
   }
 
-  /** Returns why the previous attempt failed; empty in the first attempt. */
+  /** Returns the reason why the previous attempt failed, or an empty string on the first attempt. */
   public String lastFailure() {
     return leased.getLastFailure();
   }
@@ -47,7 +42,7 @@ public final class ReceivedMessage {
     return settle(Action.ACK, Duration.ZERO, "");
   }
 
-  /** Counts the attempt as failed. The message returns after the delay; zero: the backoff. */
+  /** Marks the attempt as failed. The message is redelivered after the delay, or after the group's backoff if the delay is zero. */
   public CompletableFuture<Void> retry(Duration delay, String reason) {
     return settle(Action.RETRY, delay, reason);
   }
@@ -57,12 +52,12 @@ public final class ReceivedMessage {
     return settle(Action.RELEASE, delay, "");
   }
 
-  /** Makes the message a dead letter, without further attempts. */
+  /** Dead-letters the message without further attempts. */
   public CompletableFuture<Void> deadLetter(String reason) {
     return settle(Action.DEAD_LETTER, Duration.ZERO, reason);
   }
 
-  /** Begins the lease again, for this long; zero: for the group's lease. */
+  /** Renews the lease for the given duration, or for the group's lease duration if zero. */
   public CompletableFuture<Void> extend(Duration lease) {
     return settle(Action.EXTEND, lease, "");
   }

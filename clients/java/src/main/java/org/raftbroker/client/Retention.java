@@ -13,7 +13,7 @@ import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.SetRetentionResponse;
 
-/** Administers retention policies, which say what the subjects of a pattern keep. Thread-safe. */
+/** The admin API for retention policies, which determine the messages to keep in subjects that match a pattern. Thread-safe. */
 public final class Retention {
   private final BrokerClient client;
 
@@ -21,20 +21,20 @@ public final class Retention {
     this.client = client;
   }
 
-  /** Sets the policy of a pattern, and replaces its previous one. */
+  /** Creates or replaces the policy for a pattern. */
   public CompletableFuture<Void> set(RetentionPolicy policy) {
     var request = SetRetentionRequest.newBuilder().setPolicy(policy).build();
     return UnaryCall.map(
         client.call(AdminGrpc.getSetRetentionMethod(), request, ALWAYS), set -> null);
   }
 
-  /** Returns what a policy would remove now, and changes nothing. */
+  /** Reports what a policy would currently remove, without changing anything. */
   public CompletableFuture<SetRetentionResponse> dryRun(RetentionPolicy policy) {
     var request = SetRetentionRequest.newBuilder().setPolicy(policy).setDryRun(true).build();
     return client.call(AdminGrpc.getSetRetentionMethod(), request, ALWAYS);
   }
 
-  /** Returns the policies. A subject follows the first one that matches it. */
+  /** Returns all policies. The first policy that matches a subject applies to it. */
   public CompletableFuture<List<RetentionPolicy>> list() {
     var request = ListRetentionRequest.getDefaultInstance();
     return UnaryCall.map(
@@ -42,7 +42,7 @@ public final class Retention {
         ListRetentionResponse::getPoliciesList);
   }
 
-  /** Deletes the policy of a pattern, or fails with {@code RETENTION_NOT_FOUND}. */
+  /** Deletes the policy for a pattern, or fails with {@code RETENTION_NOT_FOUND}. */
   public CompletableFuture<Void> delete(String pattern) {
     var request = DeleteRetentionRequest.newBuilder().setSubjects(pattern).build();
     return UnaryCall.map(

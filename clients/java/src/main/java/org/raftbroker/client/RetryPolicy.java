@@ -1,10 +1,10 @@
 package org.raftbroker.client;
 
-/** When a failed call is retried, at the same node or another one. */
+/** Determines whether a failed call is retried, on the same node or on another node. */
 public enum RetryPolicy {
-  /** Even if the first attempt may have succeeded: repeating it changes nothing. */
+  /** Retry even if the first attempt may have succeeded. For idempotent calls. */
   ALWAYS,
 
-  /** Only if the first attempt certainly had no effect: a second success would count twice. */
+  /** Retry only if the first attempt is known to have had no effect. For calls that are not idempotent. */
   IF_NOT_APPLIED
 }

@@ -3,11 +3,7 @@ package org.raftbroker.client;
 import io.grpc.Status.Code;
 import java.time.Duration;
 
-/**
- * Decides at which node a failed call is repeated, and when. A round tries each node once, without
- * a pause. After a round in which all nodes failed, there is a pause: 50 ms, then twice as long
- * each time, up to 1 s, so that starting nodes are not overloaded. Not thread-safe.
- */
+/** Chooses the node and the delay for retrying a failed call. A round tries each node once, without delay. If all nodes fail, exponential backoff from 50 ms to 1 s applies between rounds, to avoid overloading nodes that are starting. Not thread-safe. */
 final class Rounds {
   private static final long FIRST_PAUSE_MILLIS = 50;
   private static final long LONGEST_PAUSE_MILLIS = 1000;
@@ -31,24 +27,21 @@ final class Rounds {
     return Math.max(1, nodes.count() - failed);
   }
 
-  /**
-   * Returns how long a node may take to answer a request of this size. A slow link looks like a
-   * silent node, so the time doubles with each attempt that was too short.
-   */
+  /** Returns the attempt timeout for a request of the given size. A slow link is indistinguishable from an unresponsive node, so the timeout doubles each time it expires. */
   Duration allowance(Duration attemptTimeout, int requestBytes) {
     return attemptTimeout
         .plus(transfer(requestBytes))
         .multipliedBy(1L << Math.min(timeouts, MAX_DOUBLINGS));
   }
 
-  /** Returns how long a slow link needs for so many bytes. */
+  /** Returns the time needed to transfer {@code bytes} over a slow link. */
   static Duration transfer(int bytes) {
     return Duration.ofMillis(1000L * bytes / SLOW_BYTES_PER_SECOND);
   }
 
-  /** Selects the next node. Returns how long to wait; zero if this round has not tried it yet. */
+  /** Selects the next node and returns the retry delay, which is zero if this round has not tried that node yet. */
   Duration next(BrokerClientException failure) {
-    // A node that asks for a pause is healthy, so the call stays there.
+    // A node that requests a backoff is healthy, so retry on the same node.
     if (!failure.wantsPause()) {
       nodes.failed(failure.node());
       timeouts += failure.code() == Code.DEADLINE_EXCEEDED ? 1 : 0;
@@ -61,7 +54,7 @@ final class Rounds {
     return pause(failure.retryAfter().orElse(Duration.ZERO));
   }
 
-  /** Returns, after a round, whether the addresses are probably wrong: no node was ever found. */
+  /** Returns whether the addresses are probably wrong because no node has ever been reached. Called after a round. */
   boolean isHopeless() {
     return !nodes.haveAnswered() && timeouts == 0;
   }

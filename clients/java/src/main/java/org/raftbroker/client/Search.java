@@ -5,10 +5,7 @@ import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One call's search for a node that answers: how long the current node may take, and whether to try
- * again after a failure. Its time starts when it is created. Not thread-safe.
- */
+/** The failover state of one call. Determines the timeout of each attempt and whether to retry after a failure. The overall timeout starts at construction. Not thread-safe. */
 final class Search {
   /** A shorter attempt would rarely succeed. */
   private static final Duration SHORTEST_ATTEMPT = Duration.ofSeconds(1);
@@ -23,13 +20,13 @@ final class Search {
     this.rounds = new Rounds(nodes);
   }
 
-  /** Returns what is left of the timeout; never negative. */
+  /** Returns the time remaining until the timeout; never negative. */
   Duration left() {
     Duration left = times.timeout().minus(elapsed());
     return left.isNegative() ? Duration.ZERO : left;
   }
 
-  /** Returns how long the current node may take, so that the others get their share. */
+  /** Returns the timeout for the current node, leaving a share of the time for the remaining nodes. */
   Duration share(int requestBytes) {
     Duration fair = left().dividedBy(rounds.unasked());
     Duration wanted =
@@ -38,12 +35,9 @@ final class Search {
     return Collections.min(List.of(wanted, allowed, left()));
   }
 
-  /**
-   * Selects the next node. Returns how long to wait before. If the timeout or the time for retries
-   * is over, throws the most informative failure so far.
-   */
+  /** Selects the next node and returns the retry delay. If the timeout or retry period has expired, throws the most informative error so far. */
   Duration next(BrokerClientException failure) {
-    // A refusal by a node is more informative than a missing answer.
+    // An error returned by a node is more informative than a missing response.
     BrokerClientException most =
         telling == null || telling.reason().isEmpty() || !failure.reason().isEmpty()
             ? failure

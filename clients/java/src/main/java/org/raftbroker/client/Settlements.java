@@ -5,11 +5,11 @@ import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Settlement.Action;
 
-/** Builds settlements that nodes accept. */
+/** Builds settlements within the limits that nodes enforce. */
 final class Settlements {
   private static final Duration LONGEST = Duration.ofDays(366);
 
-  /** Nodes keep no more, and a longer reason could exceed the size of a frame. */
+  /** Nodes truncate reasons to this length, and a longer reason could exceed the frame size limit. */
   private static final int MAX_REASON_CHARS = 256;
 
   private Settlements() {}
@@ -18,7 +18,7 @@ final class Settlements {
     return Settlement.newBuilder().setLease(lease).setAction(action).build();
   }
 
-  /** Returns a settlement whose {@code time} is the new lease of an extension, or else a delay. */
+  /** Returns a settlement. {@code time} is the new lease duration for an extension, and a delay otherwise. */
   static Settlement of(Lease lease, Action action, Duration time, String reason) {
     long millis = time.isNegative() ? 0 : (time.compareTo(LONGEST) < 0 ? time : LONGEST).toMillis();
     return Settlement.newBuilder()

@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import java.time.Instant;
 import org.raftbroker.proto.SubscribeRequest;
 
-/** Where a subscription starts, as a request that has nothing else. */
+/** The start position of a subscription, represented as a request with no other fields set. */
 public record StartAt(SubscribeRequest request) {
-  /** Starts with the first message published after the subscription is in place. */
+  /** Starts with the first message published after the subscription is established. */
   public static StartAt newMessages() {
     return new StartAt(SubscribeRequest.getDefaultInstance());
   }
@@ -16,16 +16,14 @@ public record StartAt(SubscribeRequest request) {
     return new StartAt(SubscribeRequest.newBuilder().setFromEarliest(true).build());
   }
 
-  /**
-   * Starts with the first message whose id is at least this one. Not for a pattern.
-   *
-   * @param id at least 1; may be an id that is not published yet
-   */
+  /**  Starts with the first message whose ID is at least {@code id}. Not supported for patterns.
+ * @param id at least 1; may be an ID that has not been assigned yet
+ */
   public static StartAt id(long id) {
     return new StartAt(SubscribeRequest.newBuilder().setFromId(id).build());
   }
 
-  /** Resumes a pattern after the message or progress frame that had this position. */
+  /** Resumes a pattern subscription after the message or progress frame with the given position. */
   public static StartAt position(ByteString position) {
     return new StartAt(SubscribeRequest.newBuilder().setFromPosition(position).build());
   }

@@ -18,7 +18,7 @@ import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 
-/** Administers subjects. One that does not exist gives {@code SUBJECT_NOT_FOUND}. Thread-safe. */
+/** The admin API for subjects. Calls fail with {@code SUBJECT_NOT_FOUND} if the subject does not exist. Thread-safe. */
 public final class Subjects {
   private final BrokerClient client;
 
@@ -26,27 +26,27 @@ public final class Subjects {
     this.client = client;
   }
 
-  /** Creates a subject before its first publish would, or fails with {@code SUBJECT_EXISTS}. */
+  /** Creates a subject explicitly, ahead of its first publish. Fails with {@code SUBJECT_EXISTS} if the subject already exists. */
   public CompletableFuture<SubjectDescription> create(String subject, SubjectSettings settings) {
     var request =
         CreateSubjectRequest.newBuilder().setSubject(subject).setSettings(settings).build();
     return client.call(AdminGrpc.getCreateSubjectMethod(), request, IF_NOT_APPLIED);
   }
 
-  /** Changes the settings that are set. 0 removes a limit. */
+  /** Updates a subject's settings. Unset fields are left unchanged, and a value of 0 removes a limit. */
   public CompletableFuture<SubjectDescription> update(String subject, SubjectSettings settings) {
     var request =
         UpdateSubjectRequest.newBuilder().setSubject(subject).setSettings(settings).build();
     return client.call(AdminGrpc.getUpdateSubjectMethod(), request, ALWAYS);
   }
 
-  /** Describes a subject, including everything acknowledged before the call. */
+  /** Describes a subject. The result reflects all writes acknowledged before the call. */
   public CompletableFuture<SubjectDescription> describe(String subject) {
     var request = DescribeSubjectRequest.newBuilder().setSubject(subject).build();
     return client.call(AdminGrpc.getDescribeSubjectMethod(), request, ALWAYS);
   }
 
-  /** Returns the subjects that begin with a prefix, sorted by name. Waits for a page at a time. */
+  /** Returns the subjects that begin with a prefix, sorted by name. The stream blocks while it fetches each page. */
   public Stream<SubjectDescription> list(String prefix) {
     return new Pages<>(
             client,
@@ -56,17 +56,17 @@ public final class Subjects {
         .stream().flatMap(page -> page.getSubjectsList().stream());
   }
 
-  /** Removes the messages up to an id, or all with 0. Returns the lowest id that may be left. */
+  /** Removes the messages up to {@code upToId}, or all messages if it is 0. Returns the lowest ID that may still exist. */
   public CompletableFuture<Long> purge(String subject, long upToId) {
     var request = PurgeSubjectRequest.newBuilder().setSubject(subject).setUpToId(upToId).build();
-    // A second purge of all messages would remove those published in between.
+    // Repeating a full purge would remove messages published in the meantime.
     RetryPolicy retryPolicy = upToId == 0 ? IF_NOT_APPLIED : ALWAYS;
     return UnaryCall.map(
         client.call(AdminGrpc.getPurgeSubjectMethod(), request, retryPolicy),
         PurgeSubjectResponse::getFirstId);
   }
 
-  /** Deletes a subject with its messages and settings. Returns the id that a new message gets. */
+  /** Deletes a subject, including its messages and settings. Returns the ID that the next published message will get. */
   public CompletableFuture<Long> delete(String subject) {
     var request = DeleteSubjectRequest.newBuilder().setSubject(subject).build();
     return UnaryCall.map(

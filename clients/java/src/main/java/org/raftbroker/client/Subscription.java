@@ -11,15 +11,9 @@ import org.raftbroker.proto.MessageBatch;
 import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
-/**
- * Delivers the messages of a subject one by one, in id order. If its node fails, it resumes at the
- * next node after the last id received, so that no message is lost or repeated. It requests more
- * messages only as they are taken, so a slow reader uses no memory on either side.
- *
- * <p>With a pattern, it delivers all matching subjects, each in id order, and resumes after the
- * last position received.
- *
- * <p>One thread calls {@link #next}; any thread may close it.
+/**  Delivers a subject's messages one at a time, in ID order. If its node fails, the subscription resumes on the next node after the last ID received, so no message is lost or duplicated. Messages are requested only as they are consumed, so a slow reader does not increase memory usage on the client or the server. 
+ * <p>A pattern subscription delivers the messages of all matching subjects, in ID order per subject, and resumes after the last position received. 
+ * <p>Only one thread may call {@link #next}. Any thread may close the subscription.
  */
 public final class Subscription implements AutoCloseable {
   private static final String METHOD = "SubscribeBatches";
@@ -41,26 +35,21 @@ public final class Subscription implements AutoCloseable {
     this.times = times;
   }
 
-  /**
-   * Subscribes at the first node that accepts. Messages published after it returns are delivered.
-   */
+  /** Subscribes on the first node that accepts the request. All messages published after this method returns are delivered. */
   void open() throws InterruptedException {
     connect(times);
     options.listener().opened(node);
   }
 
-  /** Returns whether {@link #next} would return without waiting. */
+  /** Returns whether {@link #next} would return without blocking. */
   public boolean ready() {
     MessageStream current = stream;
     return current != null && current.ready();
   }
 
-  /**
-   * Waits for the next message, broadcast (with id 0) or, if requested, progress frame.
-   *
-   * @throws BrokerClientException if the subscription is refused, if no node accepts it in time
-   *     after a break, or if it was closed ({@code CANCELLED})
-   */
+  /**  Blocks until it can return the next message, broadcast (with ID 0) or, if requested, progress frame.
+ * @throws BrokerClientException if the subscription is rejected, if no node accepts it in time after a disconnect, or if it was closed ({@code CANCELLED})
+ */
   public MessageResponse next() throws InterruptedException {
     while (true) {
       MessageStream current = stream;
@@ -102,8 +91,9 @@ public final class Subscription implements AutoCloseable {
     } else if (frame.hasProgress()
         && lastReceivedMillis == 0
         && options.start().equals(StartAt.newMessages())) {
-      // "New" would be later after a break. All other starts keep their meaning.
-      // After a message, its ID must stay the resume point, because rollback detection uses it.
+      // Pin a start at new messages to an ID, because it would mean a later position after a
+      // reconnect. Other start positions are stable. Once a message has been received, its ID must
+      // remain the resume point, because rollback detection uses it.
       nextId = Math.max(nextId, frame.getProgress().getHeadId() + 1);
     }
   }
@@ -119,7 +109,7 @@ public final class Subscription implements AutoCloseable {
     }
     BrokerClientException failure = BrokerClientException.of(broken, node);
     nodes.report(ClientEvent.broken(METHOD, failure));
-    boolean ended = broken.getStatus().isOk(); // a node may end a stream; that is not a refusal
+    boolean ended = broken.getStatus().isOk(); // a node may close a stream without an error
     if (options.resumeFor().isZero() || !(ended || failure.isOutage() || failure.isHarmless())) {
       throw failure;
     }

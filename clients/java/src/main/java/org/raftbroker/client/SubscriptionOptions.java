@@ -2,14 +2,10 @@ package org.raftbroker.client;
 
 import java.time.Duration;
 
-/**
- * What to subscribe to, and how.
- *
+/**  The options for a subscription.
  * @param subject a subject, or a pattern such as {@code orders.>}
- * @param progress whether {@link Subscription#next} also returns progress frames. A progress frame
- *     says that everything up to the head has been delivered; one arrives at least every 10 s
- * @param resumeFor how long to search for a node after a break; zero: the subscription ends with
- *     the break
+ * @param progress whether {@link Subscription#next} also returns progress frames. A progress frame indicates that all messages up to the subject's highest ID have been delivered, and arrives at least every 10 s
+ * @param resumeFor how long to try to reconnect after a disconnect; if zero, a disconnect ends the subscription
  */
 public record SubscriptionOptions(
     String subject,
@@ -19,28 +15,28 @@ public record SubscriptionOptions(
     SubscriptionListener listener) {
   private static final Duration RESUME_FOR = Duration.ofMinutes(5);
 
-  /** Returns options for new messages, without progress, and with 5 minutes to resume. */
+  /** Returns the default options: new messages only, no progress frames, and a resume timeout of 5 minutes. */
   public static SubscriptionOptions of(String subject) {
     return new SubscriptionOptions(
         subject, StartAt.newMessages(), false, RESUME_FOR, new SubscriptionListener() {});
   }
 
-  /** Returns a copy with another start. */
+  /** Returns a copy with the given start position. */
   public SubscriptionOptions startingAt(StartAt other) {
     return new SubscriptionOptions(subject, other, progress, resumeFor, listener);
   }
 
-  /** Returns a copy with progress frames. */
+  /** Returns a copy with progress frames enabled. */
   public SubscriptionOptions withProgress() {
     return new SubscriptionOptions(subject, start, true, resumeFor, listener);
   }
 
-  /** Returns a copy with another limit for resuming. */
+  /** Returns a copy with the given resume timeout. */
   public SubscriptionOptions resumingFor(Duration other) {
     return new SubscriptionOptions(subject, start, progress, other, listener);
   }
 
-  /** Returns a copy with this listener. */
+  /** Returns a copy with the given listener. */
   public SubscriptionOptions listenedToBy(SubscriptionListener other) {
     return new SubscriptionOptions(subject, start, progress, resumeFor, other);
   }

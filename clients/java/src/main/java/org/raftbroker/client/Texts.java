@@ -2,11 +2,11 @@ package org.raftbroker.client;
 
 import org.raftbroker.proto.PublishRequest;
 
-/** Checks the texts of a message. Protobuf would silently send "?" for half a surrogate pair. */
+/** Validates the strings in a message. Protobuf would silently encode an unpaired surrogate as "?". */
 final class Texts {
   private Texts() {}
 
-  /** Returns the message, or throws {@link IllegalArgumentException}. */
+  /** Returns the message if it is valid, and otherwise throws {@link IllegalArgumentException}. */
   static PublishRequest checked(PublishRequest message) {
     check("the subject", message.getSubject());
     check("the idempotency key", message.getIdempotencyKey());

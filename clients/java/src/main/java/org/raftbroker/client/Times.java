@@ -2,7 +2,7 @@ package org.raftbroker.client;
 
 import java.time.Duration;
 
-/** The time limits of calls, as {@link BrokerClient.Builder} explains them to users. */
+/** The call timeouts, which are documented in {@link BrokerClient.Builder}. */
 record Times(Duration timeout, Duration retryFor, Duration attemptTimeout) {
   Times withRetryFor(Duration other) {
     return new Times(timeout, other, attemptTimeout);

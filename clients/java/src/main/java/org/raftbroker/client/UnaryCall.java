@@ -15,10 +15,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One request with one response. It is sent to one node after another until a node answers or
- * refuses, or the time is over. Attempts never overlap, so nothing here needs a lock.
- */
+/** A unary RPC with failover. The request is sent to each node in turn until a node returns a response or rejects it, or the timeout expires. Attempts never overlap, so no locking is needed. */
 record UnaryCall<Q, A>(
     Nodes nodes,
     Supplier<String> node,
@@ -28,7 +25,7 @@ record UnaryCall<Q, A>(
     RetryPolicy retryPolicy,
     Search search,
     CompletableFuture<A> answer) {
-  /** Converts an answer. Unlike with {@code thenApply}, cancelling the result cancels the call. */
+  /** Converts a response. Unlike with {@code thenApply}, cancelling the result cancels the call. */
   static <A, R> CompletableFuture<R> map(CompletableFuture<A> answer, Function<A, R> convert) {
     CompletableFuture<R> result = answer.thenApply(convert);
     var unused = result.whenComplete((value, failure) -> answer.cancel(false));
@@ -41,7 +38,7 @@ record UnaryCall<Q, A>(
       return; // cancelled
     }
     String to = node.get();
-    // A silent node may have received the request, so only idempotent requests go elsewhere.
+    // An unresponsive node may have received the request, so only idempotent requests fail over.
     int bytes = request instanceof MessageLite message ? message.getSerializedSize() : 0;
     Duration share = retryPolicy == RetryPolicy.ALWAYS ? search.share(bytes) : search.left();
     CallOptions options =
@@ -66,14 +63,14 @@ record UnaryCall<Q, A>(
         failure.isHarmless() || (retryPolicy == RetryPolicy.ALWAYS && failure.isOutage());
     if (!again) {
       if (failure.isOutage()) {
-        nodes.failed(failure.node()); // for the next call
+        nodes.failed(failure.node()); // so that the next call uses another node
       }
       answer.completeExceptionally(failure);
       return;
     }
     try {
       Duration wait = search.next(failure);
-      // An exception in an attempt completes the answer.
+      // If the attempt throws, it fails the response future.
       var unused = timer.schedule(this::attempt, wait.toNanos(), TimeUnit.NANOSECONDS);
     } catch (BrokerClientException e) {
       answer.completeExceptionally(e);

@@ -23,13 +23,8 @@ import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.SettleResult;
 import org.raftbroker.proto.Settlement;
 
-/**
- * Passes the messages of a group to a handler, and settles them. Messages of one subject are
- * processed one after the other, unless the group is unordered. If its node fails, the worker keeps
- * its messages and searches for another node, without a time limit. It renews the lease of a
- * message until the handler returns or reaches {@link WorkerOptions#handlerTimeout}. Thread-safe.
- *
- * <p>Its threads are daemons: call {@link #await} to keep the program running.
+/**  Passes a consumer group's messages to a handler and settles them. Messages of the same subject are processed sequentially, unless the group is unordered. If its node fails, the worker keeps its messages and tries other nodes indefinitely. It renews each message's lease until the handler returns or exceeds {@link WorkerOptions#handlerTimeout}. Thread-safe. 
+ * <p>The worker uses daemon threads, so call {@link #await} to keep the JVM running.
  */
 public final class Worker implements AutoCloseable {
   private static final String METHOD = "Consume";
@@ -38,10 +33,10 @@ public final class Worker implements AutoCloseable {
   private static final Duration FOR_EVER = Duration.ofDays(36_500);
   private static final int MAX_HOST_CHARS = 100;
 
-  /** How long a settlement waits for those of other handlers, to share a frame with them. */
+  /** How long a settlement is delayed so that it can be batched with other handlers' settlements. */
   private static final Duration LINGER = Duration.ofMillis(1);
 
-  /** The longest pause between two streams while the worker has messages to lose. */
+  /** Maximum reconnect delay while the worker holds messages that are at risk. */
   private static final Duration URGENT_PAUSE = Duration.ofMillis(250);
 
   private final Nodes nodes;
@@ -87,7 +82,7 @@ public final class Worker implements AutoCloseable {
     this.batches = new Batches(options.concurrency(), options.handlerTimeout(), warnings);
   }
 
-  /** Returns how this process introduces itself to a group, with a new session. */
+  /** Returns this process's worker identity, with a new session. */
   static org.raftbroker.proto.Worker identity(String group, int concurrency) {
     return org.raftbroker.proto.Worker.newBuilder()
         .setGroup(group)
@@ -113,11 +108,7 @@ public final class Worker implements AutoCloseable {
     throwFailure();
   }
 
-  /**
-   * Starts no further message, and returns at once; a handler may call it. The worker ends when the
-   * running handlers have finished and their settlements have results. After {@link
-   * WorkerOptions#drainTimeout}, it interrupts the handlers and leaves their leases to expire.
-   */
+  /** Begins a graceful shutdown, after which no new messages are started. Returns immediately and may be called from a handler. The worker terminates once the running handlers have finished and their settlement results have arrived. After {@link WorkerOptions#drainTimeout}, it interrupts the handlers and lets their leases expire. */
   public synchronized void drain() {
     if (draining) {
       return;
@@ -128,22 +119,15 @@ public final class Worker implements AutoCloseable {
     flush();
   }
 
-  /**
-   * Waits until the worker has ended.
-   *
-   * @throws BrokerClientException unless it has drained: a node has refused it (such as with {@code
-   *     GROUP_NOT_FOUND} after a deletion), draining took too long ({@code DEADLINE_EXCEEDED}), or
-   *     closing it was interrupted ({@code CANCELLED})
-   */
+  /**  Blocks until the worker has terminated.
+ * @throws BrokerClientException if the worker did not drain cleanly: a node rejected it (for example with {@code GROUP_NOT_FOUND} after the group was deleted), draining timed out ({@code DEADLINE_EXCEEDED}), or closing was interrupted ({@code CANCELLED})
+ */
   public void await() throws InterruptedException {
     awaitEnd();
     throwFailure();
   }
 
-  /**
-   * Drains and waits for the end; {@link #await} reports how that went. An interrupt ends the
-   * worker at once. A handler must call {@link #drain} instead, because it would wait for itself.
-   */
+  /** Drains the worker and waits for it to terminate; {@link #await} reports the outcome. An interrupt terminates the worker immediately. A handler must call {@link #drain} instead, because it would otherwise wait for itself. */
   @Override
   public void close() {
     drain();
@@ -160,7 +144,7 @@ public final class Worker implements AutoCloseable {
     notifications.flush(times.timeout());
   }
 
-  /** Ends at once, as if the process had died. */
+  /** Terminates immediately, as if the process had crashed. */
   private void abort() {
     var closed = Status.CANCELLED.withDescription("the worker was closed without draining");
     end(BrokerClientException.of(closed.asRuntimeException(), nodes.current()));
@@ -256,7 +240,7 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Starts the timer, or replaces it with the faster one that a short lease needs. */
+  /** Starts the timer, or shortens its interval if a short lease requires that. */
   private synchronized void adjustTicks() {
     if (tickNanos != batches.tickNanos()) {
       tickNanos = batches.tickNanos();
@@ -289,10 +273,7 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /**
-   * Wakes one thread at a time, and that thread wakes the next one if messages still wait. Fast
-   * handlers therefore need few threads, whatever the concurrency.
-   */
+  /** Wakes one thread at a time, and that thread wakes the next one if messages are still waiting. Fast handlers therefore need few threads, regardless of the concurrency. */
   private void addThreadIfNeeded(long now) {
     if (!threadDue && batches.canStart(now)) {
       threadDue = true;
@@ -327,7 +308,7 @@ public final class Worker implements AutoCloseable {
   /** Settles this thread's previous message, and returns its next one. */
   private synchronized Batches.@Nullable Run next(
       Batches.Run previous, Settlement outcome, Runnable interrupt) {
-    var unused = Thread.interrupted(); // it was meant for the previous message
+    var unused = Thread.interrupted(); // clear an interrupt meant for the previous message
     long now = System.nanoTime();
     batches.finish(previous, outcome, now);
     Batches.Run run = start(now, interrupt);
@@ -360,7 +341,7 @@ public final class Worker implements AutoCloseable {
     flush();
   }
 
-  /** Sends the unsent settlements, and leaves if they are the last ones. */
+  /** Sends the pending settlements, and leaves the group if no more will follow. */
   private void flush() {
     ConsumeCall current = call;
     if (current == null) {
@@ -392,7 +373,7 @@ public final class Worker implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
     } catch (IllegalStateException shuttingDown) {
-      // The hook already runs, and ends with the worker.
+      // The shutdown hook is already running, and returns when the worker terminates.
     }
     ended.countDown();
     opened.countDown();
@@ -409,7 +390,7 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Runs a task on the client's thread. If it throws, the worker ends with that exception. */
+  /** Runs a task on the client's thread. If it throws, the worker terminates with that exception. */
   private void later(Runnable task, Duration pause) {
     Runnable guarded =
         () -> {
@@ -438,7 +419,7 @@ public final class Worker implements AutoCloseable {
     }
   }
 
-  /** Returns host and process; empty if the host has no name, so that the node uses its address. */
+  /** Returns the host name and process ID. Returns an empty string if the host name is unknown, in which case the node uses the client's address. */
   private static String processName() {
     try {
       String host = InetAddress.getLocalHost().getHostName();

@@ -5,33 +5,24 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.GroupStatus;
 import org.raftbroker.proto.Settlement;
 
-/**
- * Receives the events of a {@link Worker}, in order and on a thread of its own. Only {@link
- * #failed} runs on the thread of the handler.
- */
+/** Receives {@link Worker} events in order, on a dedicated thread. The exception is {@link #failed}, which runs on the handler's thread. */
 public interface WorkerListener {
-  /** Receives the group's backlog, and why the worker is idle, at least every 2 s. */
+  /** Called at least every 2 s with the group's backlog and the reason why the worker is idle. */
   default void status(GroupStatus status) {}
 
-  /**
-   * Receives the result of each settlement that ends an attempt.
-   *
-   * @param refusal null if the settlement took effect
-   * @param repeated whether it was sent more than once; if so, {@code LEASE_LOST} may also mean
-   *     that an earlier copy took effect
-   */
+  /**  Called with the result of each settlement that ends an attempt.
+ * @param refusal the error, or null if the settlement took effect
+ * @param repeated whether the settlement was sent more than once; if so, {@code LEASE_LOST} may also mean that an earlier copy took effect
+ */
   default void settled(
       Settlement settlement, @Nullable BrokerClientException refusal, boolean repeated) {}
 
-  /**
-   * Receives a line about a message that the worker had to give up, with its subject, its id and
-   * the fix; at most ten in 10 s. By default, logs it as a warning.
-   */
+  /** Called when the worker has to abandon a message, at most ten times per 10 s. The warning contains the subject, the ID and a suggested fix. Logs the warning by default. */
   default void warned(String warning) {
     System.getLogger(Worker.class.getName()).log(Level.WARNING, warning);
   }
 
-  /** Receives what a handler has thrown, unless it had to stop. By default, logs a warning. */
+  /** Called when a handler throws an exception, unless the handler was asked to stop. Logs a warning by default. */
   default void failed(Delivery delivery, Throwable failure) {
     System.getLogger(Worker.class.getName())
         .log(Level.WARNING, "the handler failed: " + delivery, failure);

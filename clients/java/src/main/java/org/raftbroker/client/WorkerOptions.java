@@ -2,14 +2,11 @@ package org.raftbroker.client;
 
 import java.time.Duration;
 
-/**
- * For which group a {@link Worker} works, and how.
- *
- * @param concurrency how many handlers may run at once: 1 to 10,000
- * @param handlerTimeout how long a handler may take for a message. After that, it is asked to stop,
- *     and the attempt has failed
- * @param drainTimeout how long running handlers may take after the worker has begun to drain
- * @param shutdownHook whether the worker drains when the JVM shuts down, such as after SIGTERM
+/**  The options for a {@link Worker}.
+ * @param concurrency the maximum number of concurrent handlers, from 1 to 10,000
+ * @param handlerTimeout the maximum processing time per message. When it expires, the handler is asked to stop and the attempt fails
+ * @param drainTimeout how long to wait for running handlers once the worker starts draining
+ * @param shutdownHook whether the worker drains on JVM shutdown, for example after SIGTERM
  */
 public record WorkerOptions(
     String group,
@@ -21,10 +18,7 @@ public record WorkerOptions(
   private static final Duration HANDLER_TIMEOUT = Duration.ofHours(1);
   private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(30);
 
-  /**
-   * Refuses a concurrency below 1, and a time that is not positive, with {@link
-   * IllegalArgumentException}.
-   */
+  /** Throws {@link IllegalArgumentException} if the concurrency is below 1 or a timeout is not positive. */
   public WorkerOptions {
     if (concurrency < 1) {
       throw new IllegalArgumentException("concurrency is " + concurrency + "; the minimum is 1");
@@ -39,23 +33,23 @@ public record WorkerOptions(
     }
   }
 
-  /** Returns options for one handler at a time, 1 h for it, 30 s to drain and a shutdown hook. */
+  /** Returns the default options: a concurrency of 1, a 1 h handler timeout, a 30 s drain timeout and a shutdown hook. */
   public static WorkerOptions of(String group) {
     return new WorkerOptions(
         group, 1, HANDLER_TIMEOUT, DRAIN_TIMEOUT, true, new WorkerListener() {});
   }
 
-  /** Returns a copy with another concurrency. */
+  /** Returns a copy with the given concurrency. */
   public WorkerOptions withConcurrency(int other) {
     return new WorkerOptions(group, other, handlerTimeout, drainTimeout, shutdownHook, listener);
   }
 
-  /** Returns a copy with another timeout for handlers. */
+  /** Returns a copy with the given handler timeout. */
   public WorkerOptions withHandlerTimeout(Duration other) {
     return new WorkerOptions(group, concurrency, other, drainTimeout, shutdownHook, listener);
   }
 
-  /** Returns a copy with another time to drain. */
+  /** Returns a copy with the given drain timeout. */
   public WorkerOptions withDrainTimeout(Duration other) {
     return new WorkerOptions(group, concurrency, handlerTimeout, other, shutdownHook, listener);
   }
@@ -65,7 +59,7 @@ public record WorkerOptions(
     return new WorkerOptions(group, concurrency, handlerTimeout, drainTimeout, false, listener);
   }
 
-  /** Returns a copy with this listener. */
+  /** Returns a copy with the given listener. */
   public WorkerOptions listenedToBy(WorkerListener other) {
     return new WorkerOptions(group, concurrency, handlerTimeout, drainTimeout, shutdownHook, other);
   }

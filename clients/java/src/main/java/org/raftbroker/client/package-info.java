@@ -1,10 +1,4 @@
-/**
- * The Java client. {@link org.raftbroker.client.BrokerClient} creates {@link
- * org.raftbroker.client.Publisher}s and {@link org.raftbroker.client.Subscription}s. It adds
- * failover to the generated gRPC code: it knows all nodes and resumes at another one when a node
- * fails, without losing or repeating messages. It uses the messages of the public contract and
- * depends on nothing of the server.
- */
+/** The Java client. {@link org.raftbroker.client.BrokerClient} creates {@link org.raftbroker.client.Publisher}s and {@link org.raftbroker.client.Subscription}s. The client adds failover to the generated gRPC code: when a node fails, it continues on another node, without losing or duplicating messages. It uses the protobuf types of the public API and has no dependency on server code. */
 @NullMarked
 package org.raftbroker.client;
 

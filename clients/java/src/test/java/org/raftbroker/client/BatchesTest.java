@@ -43,7 +43,7 @@ class BatchesTest {
   }
 
   @Test
-  void aNewStreamStatesRenewsAndRepeatsWhatHasNoResult() {
+  void newStreamReportsAndRenewsLeasesAndResendsPendingSettlements() {
     receive(batch(4));
     process(ACK);
     process(ACK);
@@ -75,7 +75,7 @@ class BatchesTest {
   }
 
   @Test
-  void aHandlerThatReachesItsTimeoutFailsAndIsStuckUntilItReturns() {
+  void timedOutHandlerFailsAndIsStuckUntilItReturns() {
     receive(batch(2));
     Batches.Run run = start();
 
@@ -97,7 +97,7 @@ class BatchesTest {
   }
 
   @Test
-  void aLostBatchIsReleasedAtOnceAndNotStated() {
+  void lostBatchIsReleasedImmediatelyAndNotReportedOnReconnect() {
     receive(batch(4));
     Batches.Run run = start();
 
@@ -113,7 +113,7 @@ class BatchesTest {
   }
 
   @Test
-  void aLostBatchThatWaitsReleasesItsNextMessage() {
+  void lostWaitingBatchReleasesItsNextMessage() {
     receive(batch(4));
     process(ACK);
 
@@ -138,7 +138,7 @@ class BatchesTest {
   }
 
   @Test
-  void warnsOfRefusedSettlementsWithoutFlooding() {
+  void warnsOfRejectedSettlementsWithoutFlooding() {
     receive(batch(1000));
     for (int id = 1; id <= 1000; id++) {
       process(ACK);
@@ -173,7 +173,7 @@ class BatchesTest {
   }
 
   @Test
-  void movesBeforeTheDeadlineOnlyIfItHoldsMessages() {
+  void failsOverBeforeTheDeadlineOnlyWhileHoldingMessages() {
     batches.resume(now);
     holdFor(7);
     pass(3);
@@ -204,7 +204,7 @@ class BatchesTest {
   }
 
   @Test
-  void aRefusedStartLosesTheBatch() {
+  void aRejectedStartLosesTheBatch() {
     receive(batch(1).setAlone(true));
     sent();
 

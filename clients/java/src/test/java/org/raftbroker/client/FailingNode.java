@@ -31,9 +31,7 @@ import org.raftbroker.proto.PublishStreamRequest;
 import org.raftbroker.proto.PublishStreamResponse;
 import org.raftbroker.proto.SubscribeRequest;
 
-/**
- * A node that has one message on every subject. It fails a given number of calls before it serves.
- */
+/** A fake node with one message in every subject. It fails a given number of calls and then succeeds. */
 final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseable {
   static final com.google.rpc.Status NO_QUORUM =
       refusal(Code.UNAVAILABLE, info("NO_QUORUM")).build();
@@ -64,7 +62,7 @@ final class FailingNode extends BrokerGrpc.BrokerImplBase implements AutoCloseab
             .start();
   }
 
-  /** Returns an outage as nodes report it, with RetryInfo. */
+  /** Returns an UNAVAILABLE status with RetryInfo, as a real node would. */
   static com.google.rpc.Status unavailable(String reason) {
     return refusal(
             Code.UNAVAILABLE,

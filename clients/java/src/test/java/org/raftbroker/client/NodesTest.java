@@ -40,7 +40,7 @@ class NodesTest {
     }
   }
 
-  /** In the past, a failed leader was asked again before the last node. */
+  /** Regression test: a failed leader was retried before the last node had been tried. */
   @Test
   void aRoundTriesEveryNodeOnce() throws IOException, InterruptedException {
     try (FailingNode leader = FailingNode.serving();
@@ -59,7 +59,7 @@ class NodesTest {
   }
 
   @Test
-  void aLeaderOutOfReachIsNotUsed() throws IOException, InterruptedException {
+  void doesNotUseAnUnreachableLeader() throws IOException, InterruptedException {
     try (FailingNode node = FailingNode.serving();
         Nodes nodes = nodes(node.address(), GONE)) {
       await(nodes, GONE, ConnectivityState.TRANSIENT_FAILURE);
@@ -70,7 +70,7 @@ class NodesTest {
     }
   }
 
-  /** Connects to a node, and waits until the attempt has come this far. */
+  /** Connects to a node and waits until the channel reaches the given state. */
   private static void await(Nodes nodes, String address, ConnectivityState wanted)
       throws InterruptedException {
     ManagedChannel channel = nodes.channel(address);

@@ -7,12 +7,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class OwnKeysTest {
-  /**
-   * Nodes store such keys together. Storing each key separately took them more work than its
-   * message.
-   */
+  /** Nodes store such keys together. Storing a key separately cost more than storing its message. */
   @Test
-  void neighboursDifferInTheirLastCharacterAndAreOfAllSubjects() {
+  void consecutiveKeysDifferInTheLastCharacterAcrossSubjects() {
     List<String> keys = Stream.generate(new OwnKeys()::next).limit(35).toList();
 
     assertThat(keys).doesNotHaveDuplicates().allMatch(key -> key.startsWith("#"));

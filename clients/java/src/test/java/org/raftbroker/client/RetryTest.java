@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Where and for how long the client retries: {@link BrokerClient.Builder#retryFor}. */
+/** Tests on which nodes and for how long the client retries; see {@link BrokerClient.Builder#retryFor}. */
 class RetryTest {
   private static final ByteString BODY = ByteString.copyFromUtf8("hello");
 
@@ -32,7 +32,7 @@ class RetryTest {
   private static final Duration BOUND = Duration.ofSeconds(30);
 
   @Test
-  void withoutRetriesEachNodeIsAskedOnce() throws Exception {
+  void triesEachNodeOnceWithoutRetries() throws Exception {
     try (FailingNode one = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         FailingNode two = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         BrokerClient client = withoutRetries(one.address(), two.address())) {
@@ -44,7 +44,7 @@ class RetryTest {
   }
 
   @Test
-  void withoutRetriesItFailsAtOnceWhereNobodyListens() throws Exception {
+  void failsFastWithoutRetriesWhenNoNodeIsListening() throws Exception {
     try (BrokerClient client = withoutRetries(gone(), gone());
         Publisher publisher = client.publisher()) {
       assertThat(failure(client.fetch("orders", 1)).neverSent()).isTrue();
@@ -57,7 +57,7 @@ class RetryTest {
   }
 
   @Test
-  void withoutRetriesTheNextNodeIsAskedAllTheSame() throws Exception {
+  void failsOverEvenWithoutRetries() throws Exception {
     try (FailingNode node = FailingNode.serving()) {
       String gone = gone();
       try (BrokerClient client = withoutRetries(gone, node.address())) {
@@ -75,7 +75,7 @@ class RetryTest {
   }
 
   @Test
-  void withRetriesItGoesOnUntilANodeServes() throws Exception {
+  void retriesUntilANodeSucceeds() throws Exception {
     try (FailingNode node = FailingNode.failing(3, NO_QUORUM);
         BrokerClient client = withoutRetries(node.address()).withRetryFor(TIMEOUT)) {
       assertThat(get(client.publish("orders", BODY))).isEqualTo(1);
@@ -85,7 +85,7 @@ class RetryTest {
   }
 
   @Test
-  void aSubscriptionFromAFutureIdResumesThereAndNotAtTheHead() throws Exception {
+  void subscriptionFromAFutureIdResumesAtThatId() throws Exception {
     try (FailingNode node = FailingNode.failing(1, NO_QUORUM);
         BrokerClient client = withoutRetries(node.address());
         Subscription orders = client.subscribe("orders", StartAt.id(100))) {
@@ -110,7 +110,7 @@ class RetryTest {
   }
 
   @Test
-  void publisherGoesOnWithTheKeysThatItHasGiven() throws Exception {
+  void publisherRetriesWithTheSameGeneratedKeys() throws Exception {
     try (FailingNode one = FailingNode.failing(2, NO_QUORUM);
         FailingNode two = FailingNode.failing(1, NO_QUORUM);
         BrokerClient client =
@@ -124,7 +124,7 @@ class RetryTest {
   }
 
   @Test
-  void publisherWithoutRetriesAsksEachNodeOnce() throws Exception {
+  void publisherWithoutRetriesTriesEachNodeOnce() throws Exception {
     try (FailingNode one = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         FailingNode two = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         BrokerClient client = withoutRetries(one.address(), two.address());
@@ -137,7 +137,7 @@ class RetryTest {
   }
 
   @Test
-  void whatANodeSaidTellsMoreThanThatAnotherOneIsGone() throws Exception {
+  void prefersAServerErrorToAConnectionError() throws Exception {
     try (FailingNode node = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         BrokerClient client = withoutRetries(node.address(), gone())) {
       assertThat(failure(client.fetch("orders", 1)).reason()).isEqualTo("NO_QUORUM");
@@ -145,7 +145,7 @@ class RetryTest {
   }
 
   @Test
-  void nodeThatWantsAPauseGetsItAndNoOtherIsAsked() throws Exception {
+  void retriesTheSameNodeAfterTheRequestedDelay() throws Exception {
     try (FailingNode one = FailingNode.failing(2, TOO_MANY_PENDING);
         FailingNode two = FailingNode.serving();
         BrokerClient client = withoutRetries(one.address(), two.address())) {
@@ -164,7 +164,7 @@ class RetryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"NO_QUORUM", "TIMED_OUT", "CONFLICT", "REPLICA_UNAVAILABLE"})
-  void aPublishWithAnUnknownOutcomeIsRepeatedAtTheNextNode(String reason) throws Exception {
+  void publishWithUnknownOutcomeIsRetriedOnTheNextNode(String reason) throws Exception {
     try (FailingNode one = FailingNode.failing(1, FailingNode.unavailable(reason));
         FailingNode two = FailingNode.serving();
         BrokerClient client = withoutRetries(one.address(), two.address())) {
@@ -176,7 +176,7 @@ class RetryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"NO_QUORUM", "TIMED_OUT", "CONFLICT", "REPLICA_UNAVAILABLE"})
-  void aReservationWithAnUnknownOutcomeIsNotRepeated(String reason) throws Exception {
+  void reservationWithUnknownOutcomeIsNotRetried(String reason) throws Exception {
     try (FailingNode one = FailingNode.failing(1, FailingNode.unavailable(reason));
         FailingNode two = FailingNode.serving();
         BrokerClient client =
@@ -188,7 +188,7 @@ class RetryTest {
   }
 
   @Test
-  void nodesThatItLearnsOfAreAskedWhenOthersFail() throws Exception {
+  void failsOverToNodesAddedLater() throws Exception {
     try (FailingNode node = FailingNode.serving();
         BrokerClient client = withoutRetries(gone())) {
       client.addServers(List.of(node.address()));
@@ -198,7 +198,7 @@ class RetryTest {
   }
 
   @Test
-  void timeoutEndsTheLongestRetries() throws Exception {
+  void timeoutLimitsRetries() throws Exception {
     try (FailingNode node = FailingNode.failing(Integer.MAX_VALUE, NO_QUORUM);
         BrokerClient client =
             BrokerClient.builder(node.address())

@@ -1,4 +1,4 @@
-/** Tests of the client, with nodes that fail on request. */
+/** Client tests, using fake nodes with injected failures. */
 @NullMarked
 package org.raftbroker.client;
 

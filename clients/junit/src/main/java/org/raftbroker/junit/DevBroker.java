@@ -15,11 +15,11 @@ import org.junit.jupiter.api.extension.TestInstanceFactoryContext;
 import org.junit.jupiter.api.extension.TestInstancePreConstructCallback;
 
 /**
- * Runs one empty node, {@code broker-server --dev}, on free ports. All tests of a JVM share it, so
- * each should use its own subjects and groups. It ends with the JVM, even if that is killed.
+ * A JUnit extension that runs one empty node, {@code broker-server --dev}, on free ports. All tests in a JVM share the node, so
+ * each test should use its own subjects and groups. The node exits with the JVM, even if the JVM is killed.
  *
- * <p>The program is in {@code $RAFTBROKER_HOME/bin}, or else in {@code $PATH}. The node's address
- * becomes the system property {@code raftbroker.addresses}, which the starter for Spring Boot
+ * <p>The executable is looked up in {@code $RAFTBROKER_HOME/bin}, or else in {@code $PATH}. The node's address
+ * is stored in the system property {@code raftbroker.addresses}, which the Spring Boot starter
  * reads.
  *
  * <pre>{@code
@@ -33,17 +33,17 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
   private static final String READY = "RaftBroker is ready at ";
   private static final int START_SECONDS = 120;
 
-  /** Stops the program when its input ends, which is after all shutdown hooks of this JVM. */
+  /** Stops the server when stdin is closed, which happens after all of this JVM's shutdown hooks have run. */
   private static final String UNTIL_END_OF_INPUT =
       "exec 3<&0; (read -r _ <&3; kill $$) >/dev/null 2>&1 & exec \"$@\"";
 
-  // Static, because the node outlives JUnit's contexts, as the cached contexts of Spring do.
+  // Static, because the node outlives JUnit's contexts, as Spring's cached contexts do.
   private static @Nullable Node node;
 
-  /** It keeps the process reachable, because its input must stay open. */
+  /** Keeps a reference to the process, because its stdin must stay open. */
   private record Node(Process process, CompletableFuture<String> address) {}
 
-  /** JUnit calls this. */
+  /** Creates the extension. Called by JUnit. */
   public DevBroker() {}
 
   @Override
@@ -53,14 +53,12 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
 
   @Override
   public void preConstructTestInstance(TestInstanceFactoryContext test, ExtensionContext context) {
-    beforeAll(context); // with one instance for each class, this comes first
+    beforeAll(context); // with the per-class lifecycle, this callback runs first
   }
 
-  /**
-   * Returns the node's {@code host:port}. The first call starts it, and waits until it is ready.
-   *
-   * @throws IllegalStateException if it does not start; the message has its output
-   */
+  /**  Returns the node's {@code host:port}. The first call starts the node and waits until it is ready.
+ * @throws IllegalStateException if the node fails to start; the exception message contains the node's output
+ */
   public static synchronized String address() {
     try {
       if (node == null) {
@@ -90,7 +88,8 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
         new ProcessBuilder(
                 "sh", "-c", UNTIL_END_OF_INPUT, "sh", program, "--dev", "--port=0", "--http-port=0")
             .redirectErrorStream(true);
-    // They are meant for the program under test, and the node would refuse them as settings.
+    // These variables are meant for the application under test; the node would reject them as
+    // settings.
     builder.environment().keySet().removeIf(name -> name.startsWith("BROKER_"));
     Node started = new Node(builder.start(), new CompletableFuture<>());
     Thread reader = new Thread(() -> read(started), "raftbroker-dev-output");
@@ -99,7 +98,7 @@ public final class DevBroker implements BeforeAllCallback, TestInstancePreConstr
     return started;
   }
 
-  /** Finds the address in the output, and passes the node's log on. */
+  /** Extracts the address from the node's output and forwards the node's log. */
   private static void read(Node started) {
     StringBuilder untilReady = new StringBuilder();
     try (BufferedReader output = started.process.inputReader(StandardCharsets.UTF_8)) {

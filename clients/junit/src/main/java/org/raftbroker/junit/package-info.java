@@ -1,4 +1,4 @@
-/** Gives tests with JUnit 5 or newer a real node. */
+/** An extension for JUnit 5 or later that runs a real node for tests. */
 @NullMarked
 package org.raftbroker.junit;
 

@@ -7,7 +7,7 @@ import tools.jackson.databind.JavaType;
 import tools.jackson.databind.exc.MismatchedInputException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Converts between objects and bodies: bytes and text as they are, everything else as JSON. */
+/** Converts between objects and message bodies. Byte arrays and strings are passed through; all other types use JSON. */
 record Bodies(JsonMapper json) {
   ByteString write(Object value) {
     if (value instanceof String text) {
@@ -17,7 +17,7 @@ record Bodies(JsonMapper json) {
         value instanceof byte[] bytes ? bytes : json.writeValueAsBytes(value));
   }
 
-  /** Fails with a {@code JacksonException} if the body does not fit; JSON's null never does. */
+  /** Throws a {@code JacksonException} if the body cannot be converted to the type or is JSON null. */
   Object read(ByteString body, Type type) {
     if (type.equals(String.class)) {
       return body.toStringUtf8();

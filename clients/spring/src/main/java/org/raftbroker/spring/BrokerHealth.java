@@ -12,9 +12,9 @@ import org.raftbroker.client.RetryPolicy;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 
-/** Up while the client reaches a node that is ready, and no listener has ended by itself. */
+/** Reports UP while the client can reach a ready node and no listener has terminated unexpectedly. */
 final class BrokerHealth implements HealthIndicator {
-  /** gRPC's health check, which needs no permission. These types have its format on the wire. */
+  /** The gRPC health check, which requires no permission. These types are wire-compatible with its messages. */
   private static final MethodDescriptor<Empty, Int32Value> CHECK =
       MethodDescriptor.newBuilder(
               ProtoUtils.marshaller(Empty.getDefaultInstance()),

@@ -6,15 +6,9 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/**
- * Makes a method of a bean the handler of a group's messages. Returning acknowledges a message, and
- * an exception retries it. The method returns {@code void}, and takes the body, a {@link
- * org.raftbroker.client.Delivery}, or both.
- *
- * <p>A body of the type {@code byte[]} or {@code String} is passed as it is. Other types are read
- * from JSON; a body that does not fit becomes a dead letter at once.
- *
- * <p>All values may have placeholders, such as <code>${billing.concurrency}</code>.
+/**  Marks a bean method as the message handler for a consumer group. Returning normally acknowledges the message, and throwing an exception causes a retry. The method must return {@code void} and accept the body, a {@link org.raftbroker.client.Delivery}, or both. 
+ * <p>A {@code byte[]} or {@code String} parameter receives the raw body. Other types are deserialized from JSON; a message that cannot be deserialized is dead-lettered immediately. 
+ * <p>All attributes support property placeholders, such as <code>${billing.concurrency}</code>.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
@@ -23,9 +17,9 @@ public @interface BrokerListener {
   /** The name of the group. */
   String group();
 
-  /** Subjects or patterns. If they are given, the group is created unless it exists. */
+  /** The group's subjects or patterns. If specified, the group is created if it does not exist. */
   String[] subjects() default {};
 
-  /** For how many subjects the method may run at once: 1 to 10,000. */
+  /** The maximum number of subjects processed concurrently, from 1 to 10,000. */
   String concurrency() default "1";
 }

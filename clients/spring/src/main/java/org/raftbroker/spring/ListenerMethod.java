@@ -15,14 +15,14 @@ import org.springframework.util.ReflectionUtils;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.exc.InvalidDefinitionException;
 
-/** Calls a method that has a {@link BrokerListener}, through the proxy of its bean. */
+/** Invokes a method annotated with {@link BrokerListener} through its bean's proxy. */
 final class ListenerMethod implements MessageHandler {
   private final Object bean;
   private final Method method;
   private final Type[] parameters;
   private final Bodies bodies;
 
-  /** Refuses a method that does not fit, with {@link IllegalArgumentException}. */
+  /** Throws {@link IllegalArgumentException} if the method is not a valid listener method. */
   ListenerMethod(Object bean, Method declared, Bodies bodies) {
     Class<?> type = AopUtils.getTargetClass(bean);
     if (declared.getReturnType() != void.class
@@ -57,7 +57,7 @@ final class ListenerMethod implements MessageHandler {
                 : bodies.read(delivery.message().getBody(), parameters[i]);
       }
     } catch (InvalidDefinitionException e) {
-      throw e; // the fault of the class, not of the message
+      throw e; // a problem with the target class, not with the message
     } catch (JacksonException e) {
       delivery.deadLetter("the body does not fit: " + e.getOriginalMessage());
       throw e; // so that the worker logs it

@@ -23,12 +23,9 @@ import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.log.LogAccessor;
 
-/**
- * Runs a worker for each {@link BrokerListener}. They start after all beans, and drain before any
- * bean is destroyed.
- */
+/** Runs a worker for each {@link BrokerListener}. The workers start after all beans, and drain before any bean is destroyed. */
 final class Listeners implements SmartLifecycle {
-  // Not the logger of the JDK, which loses its handlers when the process begins to end.
+  // Avoids the JDK logger, whose handlers are removed when JVM shutdown begins.
   private static final LogAccessor log = new LogAccessor(Listeners.class);
 
   private final ConfigurableListableBeanFactory beans;
@@ -78,7 +75,7 @@ final class Listeners implements SmartLifecycle {
           method -> AnnotatedElementUtils.findMergedAnnotation(method, BrokerListener.class);
       return MethodIntrospector.selectMethods(type, annotation);
     } catch (IllegalStateException e) {
-      // A bean of a library may have methods for classes that are not on the class path.
+      // A library bean may have methods that refer to classes missing from the class path.
       log.debug(e, "cannot search " + type + " for listeners");
       return Map.of();
     }
@@ -147,7 +144,7 @@ final class Listeners implements SmartLifecycle {
     }
   }
 
-  /** Returns why listeners have ended by themselves, by their group. */
+  /** Returns the errors of listeners that terminated unexpectedly, keyed by group. */
   Map<String, String> failures() {
     return Map.copyOf(failureByGroup);
   }
@@ -158,7 +155,7 @@ final class Listeners implements SmartLifecycle {
     watcherByWorker.keySet().forEach(Worker::close);
     try {
       for (Thread watcher : watcherByWorker.values()) {
-        watcher.join(); // it logs a drain that has timed out, and the process is about to end
+        watcher.join(); // lets the watcher log a drain timeout before the process exits
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

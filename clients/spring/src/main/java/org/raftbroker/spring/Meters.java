@@ -3,7 +3,7 @@ package org.raftbroker.spring;
 import org.raftbroker.client.ClientEvent;
 import org.raftbroker.client.MessageHandler;
 
-/** Measures the client and the listeners. It hides Micrometer, which may be missing. */
+/** Records client and listener metrics. Hides Micrometer, which is an optional dependency. */
 interface Meters {
   Meters NONE = new Meters() {};
 

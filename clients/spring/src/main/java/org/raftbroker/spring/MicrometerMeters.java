@@ -8,7 +8,7 @@ import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.ClientEvent;
 import org.raftbroker.client.MessageHandler;
 
-/** The timers {@code raftbroker.calls} and {@code raftbroker.listener}. */
+/** Records the {@code raftbroker.calls} and {@code raftbroker.listener} timers. */
 final class MicrometerMeters implements Meters, MeterBinder {
   private final CompositeMeterRegistry registry = new CompositeMeterRegistry();
 
@@ -20,7 +20,7 @@ final class MicrometerMeters implements Meters, MeterBinder {
   @Override
   public void record(ClientEvent event) {
     BrokerClientException failure = event.failure();
-    // Frames of streams have no duration.
+    // Stream frames have no duration.
     if (failure != null || !event.duration().isZero()) {
       String code = failure == null ? "OK" : failure.code().name();
       registry

@@ -19,10 +19,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import tools.jackson.databind.json.JsonMapper;
 
-/**
- * Creates a {@link BrokerClient} from {@link RaftBrokerProperties} unless the application has one,
- * a {@link BrokerTemplate} and the listeners. With the actuator, it adds health and metrics.
- */
+/** Creates a {@link BrokerClient} from {@link RaftBrokerProperties} (unless the application defines its own), a {@link BrokerTemplate} and the listeners. Adds a health indicator and metrics if Spring Boot Actuator is present. */
 @AutoConfiguration
 @EnableConfigurationProperties(RaftBrokerProperties.class)
 public final class RaftBrokerAutoConfiguration {
@@ -51,7 +48,7 @@ public final class RaftBrokerAutoConfiguration {
     if (token != null) {
       client.token(() -> token);
     } else if (tokenFile != null) {
-      var unused = read(tokenFile); // a wrong path should fail the start
+      var unused = read(tokenFile); // fail at startup if the path is wrong
       client.token(() -> read(tokenFile));
     }
     return client.build();

@@ -7,15 +7,13 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
-/**
- * The properties {@code raftbroker.*}.
- *
- * @param addresses {@code host:port} of nodes
- * @param timeout how long a call may take, including all its attempts
- * @param drainTimeout how long running listeners may take when the application stops
- * @param sslBundle the name of a bundle in {@code spring.ssl.bundle}; with it, the client uses TLS
+/**  The {@code raftbroker.*} configuration properties.
+ * @param addresses node addresses as {@code host:port}
+ * @param timeout the overall timeout of a call, including all retries
+ * @param drainTimeout how long to wait for running listeners at application shutdown
+ * @param sslBundle the name of a bundle in {@code spring.ssl.bundle}; setting it enables TLS
  * @param token an API key or a JWT
- * @param tokenFile a file with the token, which is read again when it is needed
+ * @param tokenFile a file that contains the token, which is reread as needed
  */
 @ConfigurationProperties("raftbroker")
 public record RaftBrokerProperties(
@@ -25,7 +23,7 @@ public record RaftBrokerProperties(
     @Nullable String sslBundle,
     @Nullable String token,
     @Nullable Path tokenFile) {
-  /** Refuses two tokens, and a token without TLS. */
+  /** Rejects a configuration that sets both a token and a token file, or uses a token without TLS. */
   public RaftBrokerProperties {
     if (token != null && tokenFile != null) {
       throw new IllegalArgumentException(
@@ -39,6 +37,6 @@ public record RaftBrokerProperties(
 
   @Override
   public String toString() {
-    return "RaftBrokerProperties" + addresses; // without the token
+    return "RaftBrokerProperties" + addresses; // omits the token
   }
 }

@@ -1,7 +1,4 @@
-/**
- * RaftBroker in Spring Boot: {@link org.raftbroker.spring.BrokerTemplate} publishes, and methods
- * with {@link org.raftbroker.spring.BrokerListener} work for a group.
- */
+/** Spring Boot integration: {@link org.raftbroker.spring.BrokerTemplate} publishes messages, and methods annotated with {@link org.raftbroker.spring.BrokerListener} consume from a group. */
 @NullMarked
 package org.raftbroker.spring;
 
