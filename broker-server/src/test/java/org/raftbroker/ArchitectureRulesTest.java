@@ -24,11 +24,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Checks that each rule of {@link ArchitectureTest} can fail: compiles a class that breaks the
- * rule, and expects the rule to refuse it.
+ * rule, and expects the rule to reject it.
  */
 @Tag("integration")
 final class ArchitectureRulesTest {
-  /** The bodies of wrong classes for each rule, with their packages. */
+  /** The bodies and packages of classes that violate each rule. */
   private static final Map<String, List<Wrong>> WRONG_BY_RULE = new TreeMap<>();
 
   private record Wrong(String packageName, String className, String body) {}
@@ -147,7 +147,7 @@ final class ArchitectureRulesTest {
   }
 
   @Test
-  void everyRuleIsShownToFail() {
+  void everyRuleHasAViolatingExample() {
     List<String> rules =
         Arrays.stream(ArchitectureTest.class.getDeclaredFields())
             .filter(field -> field.isAnnotationPresent(ArchTest.class))

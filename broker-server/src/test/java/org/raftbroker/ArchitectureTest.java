@@ -22,11 +22,7 @@ import java.time.Instant;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 
-/**
- * The direction of dependencies. One rule for each package lists the packages that it may know, and
- * refuses all others. A new package needs a new rule. docs/design/internals.md has the same list;
- * {@link ArchitectureRulesTest} shows that each rule can fail.
- */
+/** Enforces the direction of dependencies. One rule per package lists the packages that it may depend on, and rejects all others. A new package needs a new rule. docs/design/internals.md has the same list; {@link ArchitectureRulesTest} shows that each rule can fail. */
 @AnalyzeClasses(packages = "org.raftbroker", importOptions = ArchitectureTest.WithoutTests.class)
 final class ArchitectureTest {
   private static final String ROOT = "org.raftbroker.";
@@ -109,7 +105,7 @@ final class ArchitectureTest {
 
   // --- broker-raft
 
-  /** Of the stores, this package knows only values: remembered answers and adopted subjects. */
+  /** This package uses only value types from storage: deduplication results and adopted subjects. */
   @ArchTest
   static final ArchRule command =
       mayKnow(
@@ -136,9 +132,7 @@ final class ArchitectureTest {
           LOG_FORMAT,
           PROTOBUF);
 
-  /**
-   * The same view and entry must give the same answer: no disk, clock, threads, log or randomness.
-   */
+  /** The same view and entry must produce the same result: no disk, clock, threads, logging or randomness. */
   @ArchTest
   static final ArchRule applyIsPure =
       noClasses()
@@ -216,7 +210,7 @@ final class ArchitectureTest {
         || (target.matches("java\\..*Async\\(.*") && !target.endsWith("Executor)"));
   }
 
-  /** An entry only reads the view. Readers are for other packages. */
+  /** Applying an entry reads only the view. Readers are for other packages. */
   @ArchTest
   static final ArchRule applyReadsThroughTheViewOnly =
       noClasses()
@@ -291,7 +285,7 @@ final class ArchitectureTest {
   static final ArchRule serfMembership =
       mayKnow("server.membership.serf", ours("server.membership"), LOGGING, "org.msgpack..");
 
-  /** Works with any provider, so it knows none. */
+  /** Works with any provider, so it must not depend on a specific provider. */
   @ArchTest
   static final ArchRule kubernetesMembership =
       mayKnow(
@@ -326,7 +320,7 @@ final class ArchitectureTest {
           PROTOBUF,
           LOGGING);
 
-  /** It works with the frames that nodes exchange, but knows no transport. */
+  /** Uses the frames that nodes exchange, but must not depend on a transport. */
   @ArchTest
   static final ArchRule dispatch =
       mayKnow(
@@ -505,7 +499,7 @@ final class ArchitectureTest {
           JSON,
           "com.sun.net.httpserver..");
 
-  /** The console is a normal client of its node. It knows nothing behind the gRPC port. */
+  /** The console is a normal client of its node. It must not depend on anything behind the gRPC port. */
   @ArchTest
   static final ArchRule console =
       mayKnow(
@@ -522,10 +516,7 @@ final class ArchitectureTest {
           JSON,
           "com.sun.net.httpserver..");
 
-  /**
-   * It knows the tracer interface of the gRPC package, which it implements, and where delivery
-   * sends messages.
-   */
+  /** Depends on the gRPC package's tracer interface, which it implements, and on the outbound interface of delivery. */
   @ArchTest
   static final ArchRule tracing =
       mayKnow(
@@ -541,7 +532,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsOpenTelemetry = onlyIn("server.tracing", OPEN_TELEMETRY);
 
-  /** Of the other packages, it knows the observers that it implements. */
+  /** Depends on other packages for the observer interfaces that it implements. */
   @ArchTest
   static final ArchRule metrics =
       mayKnow(
@@ -562,7 +553,7 @@ final class ArchitectureTest {
   @ArchTest
   static final ArchRule onlyOnePackageKnowsMicrometer = onlyIn("server.metrics", MICROMETER);
 
-  /** It collects all configuration records, so it knows every package that has one. */
+  /** Collects all configuration records, so it depends on every package that defines one. */
   @ArchTest
   static final ArchRule serverConfig =
       mayKnow(
@@ -593,7 +584,7 @@ final class ArchitectureTest {
 
   @ArchTest static final ArchRule logging = mayKnow("server.logging", LOGGING, "ch.qos.logback..");
 
-  /** The composition root knows every package, so no package may know it. */
+  /** The composition root depends on every package, so no package may depend on it. */
   @ArchTest
   static final ArchRule nobodyKnowsTheCompositionRoot =
       noClasses()
@@ -603,7 +594,7 @@ final class ArchitectureTest {
           .dependOnClassesThat()
           .resideInAPackage(ours("server"));
 
-  // --- all
+  // --- all modules
 
   @ArchTest
   static final ArchRule everyPackageHasARule =
@@ -677,7 +668,7 @@ final class ArchitectureTest {
           .resideOutsideOfPackage("org.raftbroker.proto..")
           .should(beInANullMarkedPackage());
 
-  /** Also leaves out the fixtures of other modules. */
+  /** Excludes tests, including the test fixtures of other modules. */
   static final class WithoutTests implements ImportOption {
     @Override
     public boolean includes(Location location) {
@@ -689,10 +680,7 @@ final class ArchitectureTest {
     return ROOT + name;
   }
 
-  /**
-   * Every package may know Java, the vocabulary, the configuration reader, certificates, the
-   * scheduler and the nullness annotations.
-   */
+  /** Every package may depend on the JDK, the domain types, the configuration reader, certificates, the scheduler and the nullness annotations. */
   private static ArchRule mayKnow(String name, String... known) {
     String[] all =
         Stream.concat(

@@ -14,23 +14,20 @@ import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.cassandra.KeyspaceOwner;
 import org.raftbroker.storage.cassandra.KeyspaceOwner.Claim;
 
-/**
- * Records one archive ID in the keyspace, then in the catalog, and last in the cluster map. Each
- * step may be repeated by any node. The ID is that of the cluster which first claimed the
- * databases; a recovered cluster inherits it.
- */
+/** Records the same archive ID in the keyspace, then in the catalog, and finally in the cluster map. Any node may safely repeat any step. The archive ID is the ID of the cluster that first claimed the databases; a recovered cluster inherits it. */
 record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog catalog)
     implements Ownership {
   private static final long CHANGE_SECONDS = 15;
 
-  /** Returns what the keyspace must say about its owner. */
+  /** Returns the owner that the keyspace is expected to record. */
   static KeyspaceOwner expectedOwner(CurrentMap current) {
     ClusterMap map = current.map();
     int localCopies = Math.min(map.replicas(), map.members().size());
     if (!map.archiveId().isEmpty()) {
       return new KeyspaceOwner(map.archiveId(), Claim.RECORDED, localCopies);
     }
-    // A new cluster has not reached the level of release 1.1 either, but is about to claim.
+    // A new cluster has not reached the feature level of release 1.1 either, but is about to claim
+    // the keyspace.
     Levels levels = map.levels();
     boolean isFromEarlierRelease =
         current.isKnown()
@@ -57,7 +54,7 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
     if (!editor.current().isKnown() || map.id().isEmpty()) {
       return false;
     }
-    if (map.levels().target() < FeatureLevel.ISOLATION) { // a node of release 1.1 has founded it
+    if (map.levels().target() < FeatureLevel.ISOLATION) { // bootstrapped by a release 1.1 node
       ArchiveException.join(isNew ? archive.create() : archive.refresh());
     } else if (map.archiveId().isEmpty()) {
       record(claimDatabases(map.id(), isNew));
@@ -70,7 +67,8 @@ record ArchiveOwnership(MapEditor editor, CassandraArchive archive, Catalog cata
       ArchiveException.join(archive.requireOwner(archiveId));
       return archiveId;
     }
-    // Asks again, because another shard's leader may have claimed and opened it meanwhile.
+    // Check again, because another shard's leader may have claimed and opened the catalog in the
+    // meantime.
     if (isNew && catalog.shard(0).isPresent() && !catalog.isClaimedBy(archiveId)) {
       throw new ArchiveException(
           "the catalog has subjects of another cluster; set another postgres.schema");

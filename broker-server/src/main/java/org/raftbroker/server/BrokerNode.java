@@ -83,10 +83,7 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * One broker node: creates all its parts and connects them. The thread that owns the node calls
- * {@link #start} and {@link #stop} once each.
- */
+/** A broker node, which creates and wires all components. The thread that owns the node calls {@link #start} and {@link #stop} once each. */
 public final class BrokerNode {
   private static final Logger log = LoggerFactory.getLogger(BrokerNode.class);
 
@@ -128,7 +125,7 @@ public final class BrokerNode {
   private final HttpFront http;
   private final Scheduler scheduler = SystemScheduler.create("timer", 1);
 
-  /** Has a thread for each regular check, because they may wait for disks and other nodes. */
+  /** Has one thread per periodic check, because checks may block on disks and other nodes. */
   private final Scheduler upkeep = scheduler.fork("upkeep", 11);
 
   private final Int32Limit int32Limit = new Int32Limit();
@@ -351,7 +348,7 @@ public final class BrokerNode {
         .toList();
   }
 
-  /** Returns the time of the newest log entry in this node's replicas; 0 if there is none. */
+  /** Returns the timestamp of the newest log entry in this node's replicas; 0 if there is none. */
   private long newestEntryMillis() {
     return ratis.shards().all().stream().mapToLong(BrokerNode::lastTimeMillis).max().orElse(0);
   }
@@ -360,7 +357,7 @@ public final class BrokerNode {
     try {
       return shard.reader().lastTimeMillis();
     } catch (StoreException e) {
-      return 0; // no replica here, or out of service
+      return 0; // the local replica is missing or out of service
     }
   }
 
@@ -392,9 +389,7 @@ public final class BrokerNode {
         config.groupCommit());
   }
 
-  /**
-   * Starts all parts. The node is ready once it has caught up with the shards that have leaders.
-   */
+  /** Starts all components. The node is ready once it has caught up with the shards that have leaders. */
   public void start() throws IOException {
     http.start();
     clock.start(upkeep);
@@ -408,7 +403,8 @@ public final class BrokerNode {
     ratis.shards().watch(shard -> retention.startRepairs(shard.number()));
     sweepers.start();
     grpc.start();
-    // Waits some seconds for other nodes if they are starting too. Shards elect leaders meanwhile.
+    // Waits a few seconds for other nodes that are also starting. Leader elections proceed in the
+    // meantime.
     membership.start(upkeep);
     controlPlane.start(upkeep);
     security.start(upkeep);
@@ -441,26 +437,20 @@ public final class BrokerNode {
     return now.ready();
   }
 
-  /**
-   * Returns whether the cluster map gives this node a replica of the shard that does not vote yet.
-   * Also true while this node does not know the map.
-   */
+  /** Returns whether the cluster map assigns this node a replica of the shard that is not a voter yet. Also true while this node does not know the map. */
   private boolean lacksVote(Shard shard) {
     return !map.isKnown()
         || (map.map().likelyPlacement(shard.number(), map.first()).contains(config.node().id())
             && !VOTING.contains(shard.status().role()));
   }
 
-  /**
-   * Waits until the started node is ready, at most so long. Meanwhile it repeats the steps of the
-   * start without their usual pauses, which add up to a second. Only for a single node: it would
-   * flood others with calls.
-   */
+  /** Waits until the started node is ready or the timeout expires. While waiting, runs the startup steps without their usual delays, which add up to a second. For single-node clusters only, because it would flood peers with calls. */
   Readiness hurry(Duration patience) throws InterruptedException {
     controlPlane.discovery().skipListening();
     clock.skipConfirmation();
     CountDownLatch ready = new CountDownLatch(1);
-    // Not among the node's tasks, because it ends; the regular tasks report lasting failures.
+    // Not registered with the node's tasks, because it is short-lived. The periodic tasks report
+    // persistent failures.
     BackgroundTask startup = new BackgroundTasks(System::nanoTime).register("startup");
     Scheduler.Timer steps =
         upkeep.every(
@@ -477,10 +467,7 @@ public final class BrokerNode {
     return readiness();
   }
 
-  /**
-   * Returns everything that an operator should check. Unlike {@code /readyz}, it is only for
-   * authorized callers, because the error of a task may name a subject. Any thread; does not block.
-   */
+  /** Returns all problems that an operator should check. Unlike {@code /readyz}, it is only for authorized callers, because a task's error may contain a subject name. Thread-safe and non-blocking. */
   private List<String> problems() {
     List<String> problems = new ArrayList<>(readiness().reasons());
     problems.addAll(own.foreignNodes());
@@ -488,7 +475,7 @@ public final class BrokerNode {
     return problems;
   }
 
-  /** Returns whether clients should use this node. Any thread; does not block. */
+  /** Returns whether clients should use this node. Thread-safe and non-blocking. */
   private Readiness readiness() {
     List<String> reasons = new ArrayList<>();
     if (stopping) {
@@ -525,7 +512,8 @@ public final class BrokerNode {
       servedNothingNanos = System.nanoTime();
     }
     // A shard without a quorum fails only its own subjects, and no other node serves them either.
-    // Beside nodes of another cluster, however, this node may have been replaced by a recovery.
+    // However, if its peers belong to another cluster, this node may have been replaced by a
+    // recovery.
     if (!servesAnyShard
         || !own.foreignNodes().isEmpty()
         || !(wasReady || System.nanoTime() - servedNothingNanos > LEADER_WAIT.toNanos())) {
@@ -540,7 +528,7 @@ public final class BrokerNode {
     if (wrongClock != null && isClockReady) {
       reasons.add(wrongClock);
     }
-    // Full disks leave a node ready, so that workers, readers and purges still reach it.
+    // A node with a full disk stays ready, so that workers, readers and purges still reach it.
     for (ReplicatedShard shard : ratis.shards().all()) {
       BrokerException error = shard.publishError();
       if (error != null) {
@@ -555,7 +543,7 @@ public final class BrokerNode {
   }
 
   private List<String> problemsOf(ReplicatedShard shard) {
-    String impairment = shard.impairment(); // first, because a status may wait for the disk
+    String impairment = shard.impairment(); // first, because status may block on the disk
     return Stream.of(
             impairment != null ? impairment : problem(shard),
             catchUp.isBehind(shard) ? "is catching up after the start" : null)
@@ -573,8 +561,8 @@ public final class BrokerNode {
       return null; // other nodes serve the shard meanwhile
     }
     if (status.leaderId() == null) {
-      // An election only delays requests. Failing the probe would take all nodes out of service at
-      // once.
+      // An election only delays requests. Failing the probe would take all nodes out of service
+      // simultaneously.
       return wasReady && shard.toleratesElection() ? null : "has no leader";
     }
     return !status.isAbsent() && shard.awaitsOpening()
@@ -582,11 +570,7 @@ public final class BrokerNode {
         : null;
   }
 
-  /**
-   * Stops the node without loss for clients: it reports that it is not ready, hands over
-   * leadership, ends subscriptions with a status that tells clients to resume at another node, and
-   * answers pending requests. Returns within about {@code shutdown.timeout}.
-   */
+  /** Stops the node gracefully: it reports that it is not ready, transfers leadership, ends subscriptions with a status that tells clients to resume on another node, and completes pending requests. Returns within about {@code shutdown.timeout}. */
   public void stop() throws IOException, InterruptedException {
     log.atInfo().addKeyValue("node", config.node().id()).log("node stopping");
     long deadline = System.nanoTime() + config.shutdown().timeout().toNanos();

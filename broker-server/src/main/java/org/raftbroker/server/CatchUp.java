@@ -6,26 +6,21 @@ import java.util.function.Predicate;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 
-/**
- * Tracks whether a started node has caught up. For each shard, it must have applied everything that
- * was committed before the start, and have the vote that the cluster expects of it. Until then, a
- * rolling restart must not continue with the next node, because that node may be needed for a
- * majority.
- *
- * <p>One thread at a time calls {@link #check()}; any thread may call the rest.
+/**  Tracks whether a started node has caught up. For each shard, it must have applied everything that was committed before the start, and be a voter if the cluster map requires that. Until then, a rolling restart must not continue with the next node, because that node may be needed for a majority. 
+ * <p>One thread at a time calls {@link #check()}; the other methods are thread-safe.
  */
 final class CatchUp {
   private final Set<Shard> behind = ConcurrentHashMap.newKeySet();
   private final Set<Shard> asking = ConcurrentHashMap.newKeySet();
   private final Predicate<Shard> lacksVote;
 
-  /** Tracks all shards; {@code lacksVote} tells which of them should vote here and do not. */
+  /** Tracks all shards. {@code lacksVote} tests whether this node should be a voter of a shard but is not. */
   CatchUp(Shards shards, Predicate<Shard> lacksVote) {
     this.lacksVote = lacksVote;
     behind.addAll(shards.all());
   }
 
-  /** Checks the shards that are still behind. Call it regularly. */
+  /** Checks the shards that are still behind. Call periodically. */
   void check() {
     for (Shard shard : behind) {
       if (asking.add(shard)) {

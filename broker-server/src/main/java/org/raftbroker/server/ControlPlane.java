@@ -40,12 +40,7 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * This node's part in the cluster. It follows the cluster map and moves its replicas accordingly,
- * enters this node into the map, and places the replicas of all nodes and finalizes upgrades while
- * it leads the shard that keeps the map. The thread that owns the node calls {@link #start} ; any
- * thread may call the rest.
- */
+/** This node's control plane. It registers the node in the cluster map, watches the map, and moves local replicas accordingly. While this node leads the shard that stores the map, it also places all replicas and finalizes upgrades. The thread that owns the node calls {@link #start}; the other methods are thread-safe. */
 final class ControlPlane {
   private static final Logger log = LoggerFactory.getLogger(ControlPlane.class);
 
@@ -62,11 +57,11 @@ final class ControlPlane {
   private final SplitRecorder splits;
   private final ClusterService service;
 
-  // Only touched by threads that deliver a new map, one at a time.
+  // Accessed only by the threads that deliver new maps, one at a time.
   private int warnedOfReplicas;
   private boolean warnedOfMembers;
 
-  /** Starts nothing yet. The {@code listener} is for the replicas that this node gets. */
+  /** Creates the control plane without starting it. {@code listener} is attached to the replicas assigned to this node. */
   ControlPlane(
       NodeConfig config,
       String version,
@@ -142,7 +137,7 @@ final class ControlPlane {
                 diskCalls));
   }
 
-  /** Returns whether a shard here is still reading the catalog, and cannot be raised yet. */
+  /** Returns whether a local shard is still reading the catalog, so that its feature level cannot be raised yet. */
   private boolean isOpening() {
     return ratis.shards().all().stream()
         .anyMatch(shard -> shard.servesHere() && shard.awaitsOpening());
@@ -194,7 +189,7 @@ final class ControlPlane {
         .setRestorePoint(isUndecided ? restore.proposal() : ratis.restorePoint())
         .setMemberId(self.id())
         .setDisk(self.disk())
-        .setBootstrapped(!isUndecided) // it may have voted
+        .setBootstrapped(!isUndecided) // this node may have voted
         .setJoining(!isUndecided && ratis.clusterId().isEmpty())
         .putAllFirstDisks(ratis.firstDisks())
         .setShards(cluster.shards())
@@ -238,7 +233,7 @@ final class ControlPlane {
       @Override
       public void bootstrap(SortedMap<String, String> firstDisks, String restorePoint)
           throws IOException {
-        // The map that others have may have moved on during a restore.
+        // The other nodes' map may have advanced during a restore.
         ratis.bootstrap(firstDisks, restore.initialVoters(restorePoint), restorePoint, listener);
       }
 
@@ -275,7 +270,7 @@ final class ControlPlane {
     };
   }
 
-  /** Returns what keeps this node out of the cluster, as text for people; null if nothing does. */
+  /** Returns a human-readable reason why this node has not joined the cluster, or null if there is none. */
   @Nullable String waitsFor() {
     if (join.isAloneInNewCluster() && !credentials.foreignNodes().isEmpty()) {
       return "this node bootstrapped a new cluster, but members of an earlier cluster have appeared; restart it with an empty directory (node.dataDir) to join them, or stop them";
@@ -284,7 +279,7 @@ final class ControlPlane {
     return restoring == null ? join.waitsFor() : restoring;
   }
 
-  /** Returns why an upgrade is stuck, as text for people; null unless this node finds one. */
+  /** Returns a human-readable reason why an upgrade is stuck, or null if this node knows of none. */
   @Nullable String upgradeProblem() {
     return upgrade.problem();
   }
@@ -302,7 +297,7 @@ final class ControlPlane {
     splits.start(upkeep);
   }
 
-  /** Does now what the timers of {@link #start} would do next. May block. */
+  /** Immediately runs the next iteration of the tasks scheduled by {@link #start}. May block. */
   void step() throws InterruptedException, ExecutionException, TimeoutException, IOException {
     placement.reconcile();
     join.step();

@@ -14,10 +14,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
-/**
- * The options of a single node for development, and the directory and the configuration that follow
- * from them.
- */
+/** The options of a single development node, and the data directory and configuration derived from them. */
 final class DevNode {
   private static final int DEFAULT_PORT = 9091;
   private static final int MAX_PORT = 65_535;
@@ -58,7 +55,7 @@ final class DevNode {
 
   private @Nullable TemporaryDirectory temporary;
 
-  /** Creates the directory, and returns the configuration file that it has written there. */
+  /** Creates the directory, writes a configuration file into it, and returns that file. */
   Path prepare() throws IOException {
     Path directory = keptDirectory;
     if (directory == null) {
@@ -73,7 +70,7 @@ final class DevNode {
   }
 
   private String config(Path directory) throws IOException {
-    // All are open at once, so that their ports differ.
+    // Keep all sockets open at the same time, so that they get different ports.
     try (ServerSocket forGrpc = anyPort();
         ServerSocket forHttp = anyPort();
         ServerSocket forRaft = anyPort()) {
@@ -104,7 +101,7 @@ final class DevNode {
     return new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
   }
 
-  /** Returns what a new user needs to know. Test fixtures read the address in the first line. */
+  /** Returns the welcome message. Test fixtures parse the address from its first line. */
   String welcome(NodeConfig config) {
     Member self = config.self();
     Path data = config.node().dataDir();

@@ -38,10 +38,7 @@ import org.raftbroker.storage.ShardReader;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.tls.NodeCredentials;
 
-/**
- * The option {@code --force-new-cluster}: collects the disk reports of the surviving nodes, and
- * gives each of them the same recovery plan, as CockroachDB's loss-of-quorum recovery does. Blocks.
- */
+/** Implements {@code --force-new-cluster}: collects the disk reports of the surviving nodes, and gives each of them the same recovery plan, as CockroachDB's loss-of-quorum recovery does. Blocks. */
 record ForceNewCluster(NodeConfig config) {
   private static final long CALL_TIMEOUT_SECONDS = 20;
 
@@ -61,13 +58,13 @@ record ForceNewCluster(NodeConfig config) {
         config.node().dataDir(), config.cluster().name(), config.cluster().shards());
   }
 
-  /** Returns the recovery of this node; {@code catalog} is null with embedded storage. */
+  /** Returns this node's {@code ClusterRecovery}. {@code catalog} is null with embedded storage. */
   ClusterRecovery recovery(@Nullable PostgresCatalog catalog) {
     return new ClusterRecovery(
         config.restore(), ControlPlane.firstMap(config), config.node().id(), disk(), catalog);
   }
 
-  /** Returns the report of this node while it runs. */
+  /** Returns the disk report of this running node. */
   DiskReport inspect(List<Member> members, ReplicatedShards shards) throws IOException {
     DiskReport.Builder report = inspect(members, shards.layout().count()).toBuilder();
     shards.all().stream()
@@ -177,11 +174,9 @@ record ForceNewCluster(NodeConfig config) {
     return plan.getMembersList().stream().map(ClusterMember::getId).sorted().toList();
   }
 
-  /**
-   * Asks every node that any node knows. This node is first, and need not run.
-   *
-   * @param known receives the IDs of all members that were found
-   */
+  /**  Collects reports from all transitively known nodes. This node's report comes first, and the node need not be running.
+ * @param known receives the IDs of all members that were found
+ */
   private List<DiskReport> collect(DiskReport own, Set<String> known) throws IOException {
     List<DiskReport> reports = new ArrayList<>();
     known.add(config.node().id());

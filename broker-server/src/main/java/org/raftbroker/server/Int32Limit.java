@@ -8,10 +8,7 @@ import org.raftbroker.storage.Changes;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Warns about subjects whose IDs approach 2^31, beyond which clients of the original contract
- * receive wrong IDs. Runs on the apply threads.
- */
+/** Warns about subjects whose IDs approach 2^31, beyond which clients of the original API receive wrong IDs. Runs on the apply threads. */
 final class Int32Limit implements ApplyListener {
   private static final Logger log = LoggerFactory.getLogger(Int32Limit.class);
 
@@ -45,7 +42,7 @@ final class Int32Limit implements ApplyListener {
     }
   }
 
-  /** Returns how often such a subject has changed since the start. */
+  /** Returns the number of changes to subjects near the limit since startup. */
   long approaches() {
     return approaches.sum();
   }

@@ -33,7 +33,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** The process of one node. */
+/** The entry point of the server process. */
 @Command(
     name = "broker-server",
     description = "Runs one RaftBroker node until it is stopped (SIGTERM or Ctrl-C).",
@@ -59,10 +59,10 @@ public final class Main implements Callable<Integer> {
   private static final int EXIT_FAILED = 1;
   private static final int EXIT_USAGE = 2;
 
-  /** A stop that exceeds its timeouts by this is killed; acknowledged messages are on disk. */
+  /** The process is killed if shutdown exceeds its timeouts by this much. Acknowledged messages are already on disk. */
   private static final long STOP_GRACE_SECONDS = 10;
 
-  /** How often a node for development says why it is not ready. */
+  /** How often a development node reports why it is not ready. */
   private static final Duration READY_PATIENCE = Duration.ofSeconds(10);
 
   @Option(
@@ -104,7 +104,7 @@ public final class Main implements Callable<Integer> {
 
   @Spec private CommandSpec spec;
 
-  /** Completes when the node may be stopped; with null if there is none. */
+  /** Completes when the node can safely be stopped, or with null if no node was created. */
   private final CompletableFuture<@Nullable BrokerNode> started = new CompletableFuture<>();
 
   private volatile Duration stopTimeout = ShutdownConfig.DEFAULT.timeout();
@@ -112,8 +112,9 @@ public final class Main implements Callable<Integer> {
 
   public static void main(String[] args) {
     if (Runtime.getRuntime().availableProcessors() <= 2) {
-      // Java would start a thread for each asynchronous step, and Ratis takes one for each append.
-      // This cost up to half of a node's throughput. Read once, before the first such step.
+      // Otherwise the JDK may start a thread per asynchronous stage, and Ratis uses one stage per
+      // append. This cost up to half of a node's throughput. The property is read once, before the
+      // first such stage.
       System.setProperty("java.util.concurrent.ForkJoinPool.common.parallelism", "2");
     }
     // gRPC and the JDK use java.util.logging; earlier events go to standard error unformatted.
@@ -129,7 +130,7 @@ public final class Main implements Callable<Integer> {
     return new CommandLine(new Main()).setParameterExceptionHandler((e, args) -> refused(e));
   }
 
-  /** Reports an unknown option first: it is often the misspelling of a required one. */
+  /** Reports unknown options first, because they are often misspellings of required options. */
   private static int refused(ParameterException problem) {
     CommandLine command = problem.getCommandLine();
     List<String> unknown = command.getUnmatchedArguments();
@@ -155,7 +156,7 @@ public final class Main implements Callable<Integer> {
       throw new ParameterException(
           spec.commandLine(), "--dry-run cannot be used with --yes or --dev");
     }
-    // First, so that Ctrl-C at any moment deletes temporary data.
+    // Register the hook first, so that Ctrl-C always deletes the temporary data.
     Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "stop"));
     try {
       return run();
@@ -225,7 +226,7 @@ public final class Main implements Callable<Integer> {
     for (Readiness now = node.hurry(READY_PATIENCE);
         !now.ready();
         now = node.hurry(READY_PATIENCE)) {
-      // Not earlier: Ratis logs errors if it is closed while it adds a group.
+      // Must not happen earlier: Ratis logs errors if it is closed while adding a group.
       started.complete(node);
       System.err.println("not ready yet: " + String.join("; ", now.reasons()));
     }
@@ -244,7 +245,7 @@ public final class Main implements Callable<Integer> {
         System.err.println(
             "To run a second node, give it another --port, --http-port and --data-dir.");
       }
-      // Some parts are already running, and their threads would keep the process alive.
+      // Some components are already running, and their threads would keep the process alive.
       Runtime.getRuntime().halt(cleanUp(EXIT_FAILED));
       throw new AssertionError("the process has ended", e);
     }
@@ -265,7 +266,7 @@ public final class Main implements Callable<Integer> {
 
   private void stop() {
     if (dev == null && !started.isDone()) {
-      return; // a start may replay a long log, and survives being killed
+      return; // startup may replay a long log, and is safe to kill
     }
     Thread watchdog =
         new Thread(
@@ -294,7 +295,7 @@ public final class Main implements Callable<Integer> {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    // A requested stop is a success, but Java would exit with 128 plus the signal's number.
+    // A requested shutdown is a success, but the JVM would exit with 128 plus the signal number.
     Runtime.getRuntime().halt(cleanUp(code));
   }
 

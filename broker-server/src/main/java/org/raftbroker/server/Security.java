@@ -28,12 +28,10 @@ final class Security {
 
   private static final Duration PERIOD = Duration.ofMillis(500);
 
-  /**
-   * After a count of the tenants' subjects, the next one waits this many times as long as it took.
-   */
+  /** The delay between counts of the tenants' subjects, as a multiple of the last count's duration. */
   private static final int COUNT_PAUSE_FACTOR = 20;
 
-  /** For one count and the pause after it. */
+  /** Covers one count and the delay that follows it. */
   private static final Duration COUNT_TIMEOUT = Duration.ofMinutes(30);
 
   final CurrentPolicy policy;

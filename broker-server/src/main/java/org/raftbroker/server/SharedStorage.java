@@ -28,10 +28,7 @@ import org.raftbroker.storage.cassandra.CassandraArchive;
 import org.raftbroker.storage.postgres.PostgresCatalog;
 import org.raftbroker.time.Scheduler;
 
-/**
- * The databases that all nodes share, and the archiver that fills them. The thread that owns the
- * node starts and stops it. Its methods work even while a database is down.
- */
+/** The databases that all nodes share, and the archiver that writes to them. The thread that owns the node starts and stops it. Its methods work even while a database is down. */
 final class SharedStorage implements StorageAdmin.Databases {
   private final NodeConfig config;
   private final CurrentMap map;
@@ -60,7 +57,7 @@ final class SharedStorage implements StorageAdmin.Databases {
         config.postgres(), config.cluster().name(), config.cluster().shards());
   }
 
-  /** Returns the access to the archive that each shard gets. */
+  /** Returns the archive interface used by the shards. */
   SharedArchive forShards() {
     return new SharedArchive(archive, config.archive().maxBacklogBytes());
   }
@@ -90,22 +87,22 @@ final class SharedStorage implements StorageAdmin.Databases {
     return new ArchiveOwnership(editor, archive, catalog);
   }
 
-  /** Migrates both databases to a feature level; fails while one is down. Any thread; blocks. */
+  /** Migrates both databases to a feature level; fails while one is down. Thread-safe; blocks. */
   void raiseLevel(int level, MapEditor editor) {
     if (map.map().archiveId().isEmpty() && map.map().levels().level() >= FeatureLevel.ISOLATION) {
-      return; // the archive is being enabled, which migrates them
+      return; // enabling the archive will migrate the databases
     }
     if (!ownership(editor).claim(false)) {
       throw new ArchiveException("the cluster has no ID yet");
     }
     String archiveId = map.map().archiveId();
-    if (archiveId.isEmpty() || catalog.isClaimedBy(archiveId)) { // never another cluster's
-      catalog.raiseLevel(level); // first, because it keeps older versions from recovering shards
+    if (archiveId.isEmpty() || catalog.isClaimedBy(archiveId)) { // skip a foreign catalog
+      catalog.raiseLevel(level); // first, to stop older versions from recovering shards
     }
     archive.raiseLevel(level);
   }
 
-  /** Returns the problems that an operator should know of. Any thread. */
+  /** Returns the problems that an operator should know of. Thread-safe. */
   List<String> problems() {
     Archiver running = archiver;
     List<String> problems = new ArrayList<>(running == null ? List.of() : running.problems());

@@ -12,10 +12,7 @@ import java.nio.file.StandardOpenOption;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The directory of a node for development. Its process holds a lock on a file in it. If the process
- * is killed, the next one finds the file unlocked, and deletes the directory.
- */
+/** A development node's temporary directory. The process holds a lock on a file in the directory. If the process is killed, the next process finds the file unlocked and deletes the directory. */
 record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(TemporaryDirectory.class);
 
@@ -24,7 +21,7 @@ record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable 
 
   static TemporaryDirectory createIn(Path parent) throws IOException {
     Path path = Files.createTempDirectory(parent.toAbsolutePath(), PREFIX);
-    // Under another name first, so that no other process finds it unlocked.
+    // Create the file under a temporary name, so that no other process sees it unlocked.
     Path draft = Files.createFile(path.resolve(LOCK + ".new"));
     FileChannel lock = FileChannel.open(draft, StandardOpenOption.WRITE);
     var unused = lock.lock();
@@ -43,7 +40,7 @@ record TemporaryDirectory(Path path, FileChannel lock) implements AutoCloseable 
             delete(other);
           }
         } catch (IOException e) {
-          // It belongs to another user, or its node is just starting or stopping.
+          // The directory belongs to another user, or its node is just starting or stopping.
           log.atDebug().setCause(e).addKeyValue("directory", other).log("not deleted");
         }
       }

@@ -20,18 +20,14 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Runs the code of a publish before clients do, so that Java has loaded and compiled it. Otherwise
- * the first thousands of publishes wait for seconds. It calls the node's own gRPC port, and sends
- * messages through the log that every replica refuses, so nothing is stored. Any thread.
- */
+/** Exercises the publish path before clients do, to trigger class loading and JIT compilation. Otherwise the first few thousand publishes take seconds. The warm-up calls the node's own gRPC port and replicates messages that every replica rejects, so nothing is stored. Thread-safe. */
 final class WarmUp {
   private static final Logger log = LoggerFactory.getLogger(WarmUp.class);
 
-  /** Why the node is not ready, if nothing else is the matter. */
+  /** The reason reported for not being ready when there is no other problem. */
   static final String REASON = "the node is warming up";
 
-  /** Java compiles a method after 200 calls. Each round is at least one log entry. */
+  /** The JIT compiles a method after 200 calls. Each round produces at least one log entry. */
   private static final int ROUNDS = 250;
 
   private final Duration limit;
@@ -40,10 +36,10 @@ final class WarmUp {
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private volatile boolean isOver;
 
-  /**
-   * @param limit most time that it takes; zero for no warm-up
-   * @param ownPort opens a new channel to this node
-   */
+  /** 
+ * @param limit the maximum warm-up time; zero disables the warm-up
+ * @param ownPort opens a new channel to this node
+ */
   WarmUp(Duration limit, Shards shards, Supplier<ManagedChannel> ownPort) {
     this.limit = limit;
     this.shards = shards;
@@ -51,7 +47,7 @@ final class WarmUp {
     this.isOver = limit.isZero();
   }
 
-  /** Begins, unless it has begun before. It then blocks one thread of the scheduler. */
+  /** Starts the warm-up unless it has already started. The warm-up occupies one scheduler thread. */
   void begin(Scheduler scheduler) {
     if (!isOver && hasBegun.compareAndSet(false, true)) {
       scheduler.execute(() -> run(scheduler));
@@ -74,7 +70,7 @@ final class WarmUp {
           }
           answered++;
         } catch (ExecutionException e) {
-          // Full disks, for example. Another shard may still answer.
+          // Can be caused by full disks, for example. Other shards may still respond.
           log.atDebug().setCause(e).log("round of the warm-up failed");
         }
       }

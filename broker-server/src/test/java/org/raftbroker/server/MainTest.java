@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The messages for wrong options. */
+/** Tests the error messages for invalid options. */
 final class MainTest {
   private final StringWriter err = new StringWriter();
 
@@ -17,14 +17,14 @@ final class MainTest {
   }
 
   @Test
-  void aMisspeltOptionIsNamedWithTheRightOne() {
+  void suggestsCorrectionForMisspelledOption() {
     assertThat(run("--confg", "x.yaml")).isEqualTo(2);
 
     assertThat(err.toString()).contains("'--confg'").contains("--config").contains("--help");
   }
 
   @Test
-  void anOptionThatIsMissingIsNamed() {
+  void reportsMissingOption() {
     assertThat(run()).isEqualTo(2);
 
     assertThat(err.toString()).contains("--config=FILE", "--dev", "--help");
@@ -36,7 +36,7 @@ final class MainTest {
     "--config x.yaml --port 1, --dev",
     "--dev --port 65536, not a port from 0 to 65535"
   })
-  void wrongOptionsOfADevelopmentNodeAreRefused(String arguments, String reason) {
+  void rejectsInvalidDevNodeOptions(String arguments, String reason) {
     assertThat(run(arguments.split(" ", -1))).isEqualTo(2);
 
     assertThat(err.toString()).contains(reason);

@@ -42,10 +42,7 @@ import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.storage.rocksdb.RocksStores;
 import org.raftbroker.storage.rocksdb.StoreConfig;
 
-/**
- * A shard with a single, local replica: the real store and the real rules of applying, with one
- * thread instead of the Raft log. For tests of the code in front of a shard.
- */
+/** A shard with a single, local replica: the real store and the real apply logic, with one thread instead of the Raft log. For tests of the code in front of a shard. */
 @NullMarked
 public final class ReplicaOfOne implements Shard, AutoCloseable {
   private static final long TERM = 1;
@@ -62,7 +59,7 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
   private volatile boolean inTouch = true;
   private final Set<Subject> hanging = ConcurrentHashMap.newKeySet();
 
-  // Only touched on the apply thread.
+  // Confined to the apply thread.
   private long logIndex;
   private @Nullable ApplyListener listener;
 
@@ -83,7 +80,7 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
     this.logIndex = store.appliedIndex();
   }
 
-  /** Makes reads of a subject wait forever, like an archive that does not answer. */
+  /** Makes reads of a subject wait forever, like an archive that does not respond. */
   public void hang(Subject subject) {
     hanging.add(subject);
   }
@@ -239,7 +236,7 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
     return inTouch;
   }
 
-  /** Behaves as if the shard's leader became unreachable. */
+  /** Simulates an unreachable shard leader. */
   public void loseTouch() {
     inTouch = false;
   }
@@ -277,7 +274,7 @@ public final class ReplicaOfOne implements Shard, AutoCloseable {
         new BrokerException(Reason.TRANSFER_FAILED, "there is only one replica"));
   }
 
-  /** Replaces the store with an empty one, as after damage. Ids start again, too. */
+  /** Replaces the store with an empty one, as after corruption. IDs also restart. */
   public void startEmpty(Path directory) {
     onApplyThread(
             () -> {

@@ -80,7 +80,7 @@ final class BackgroundTaskTest {
   }
 
   @Test
-  void reportsAnErrorAtOnceEvenIfOtherStepsSucceed() {
+  void reportsAnErrorImmediatelyEvenIfOtherStepsSucceed() {
     for (int i = 0; i < 100; i++) {
       task.run(
           () -> {

@@ -15,7 +15,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.tls.PeerIdentity;
 
-/** Finds out who a caller is. Any thread; nothing blocks. Refusals are {@link BrokerException}s. */
+/** Authenticates callers. Thread-safe and non-blocking. Errors are {@link BrokerException}s. */
 public final class Access {
   private static final String SCHEME = "Bearer ";
   private static final String KEY_PREFIX = "rbk_";
@@ -28,7 +28,7 @@ public final class Access {
   private final Tokens tokens;
   private final AuditLog audit = new AuditLog();
 
-  /** Creates the access of a node. Unless it is secured, every caller may do everything. */
+  /** Creates a node's access control. If the node is not secured, all callers have full access. */
   public Access(boolean isSecured, CurrentPolicy policy, Tokens tokens, InstantSource clock) {
     this.isSecured = isSecured;
     this.policy = policy;
@@ -42,14 +42,11 @@ public final class Access {
     return audit;
   }
 
-  /**
-   * Authenticates a call. A token counts before a certificate. The result is complete at once,
-   * except for a new JWT.
-   *
-   * @param authorization the header of this name; null if there is none
-   * @param holder of the verified certificate; null if there is none
-   * @param address the client's IP address
-   */
+  /**  Authenticates a call. A token takes precedence over a certificate. The future completes immediately, except for an uncached JWT.
+ * @param authorization the authorization header, or null if absent
+ * @param holder the identity in the verified certificate, or null if there is none
+ * @param address the client's IP address
+ */
   public CompletableFuture<Caller> authenticate(
       @Nullable String authorization, @Nullable PeerIdentity holder, String address) {
     if (!isSecured) {
@@ -73,7 +70,7 @@ public final class Access {
     }
   }
 
-  /** A node may do everything: with its key, it could write any permission into the log. */
+  /** Grants nodes full access, because a node's key could write any permission into the log anyway. */
   private static Principal principal(@Nullable PeerIdentity holder) {
     if (holder == null) {
       throw missing();
@@ -86,7 +83,7 @@ public final class Access {
     };
   }
 
-  /** A fast hash is enough, and its lookup reveals nothing, because keys have 256 random bits. */
+  /** Looks up the owner of an API key. A fast hash is sufficient, and the lookup leaks nothing, because keys have 256 random bits. */
   private Principal ownerOf(String key) {
     requirePolicy();
     Principal owner =
@@ -131,12 +128,12 @@ public final class Access {
         "this cluster requires authentication; send an API key (brokerctl keys create) or a JWT as \"authorization: Bearer TOKEN\", or a client certificate");
   }
 
-  /** Returns whether a certificate has expired by the clock of the cluster. */
+  /** Returns whether a certificate has expired according to the cluster's clock. */
   public boolean hasExpired(PeerIdentity holder) {
     return holder.expires().toEpochMilli() <= clock.millis();
   }
 
-  /** Ends the streams that may not continue. Call it regularly, because credentials expire. */
+  /** Closes the streams that are no longer authorized. Call periodically, because credentials expire. */
   public void checkStreams() {
     streamChecks.forEach(Runnable::run);
   }

@@ -9,7 +9,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Writes the audit log. Every successful change is logged in full. Other events are rate-limited
- * per caller and method, so that a caller without permissions cannot fill the log. Any thread.
+ * per caller and method, so that a caller without permissions cannot fill the log. Thread-safe.
  */
 public final class AuditLog {
   private static final Logger log = LoggerFactory.getLogger("audit");

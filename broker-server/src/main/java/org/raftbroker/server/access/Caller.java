@@ -14,11 +14,8 @@ import org.raftbroker.message.Subject;
 import org.raftbroker.message.SubjectPattern;
 import org.raftbroker.proto.admin.Action;
 
-/**
- * A principal at this node. Each check uses the newest policy. Any thread; refusals are {@link
- * BrokerException}s.
- *
- * @param address the client's IP address, also behind a trusted proxy
+/**  An authenticated principal on this node. Each check uses the newest policy. Thread-safe; rejections are {@link BrokerException}s.
+ * @param address the client's IP address, even behind a trusted proxy
  * @param isWithdrawn whether the issuer has withdrawn the signing key of the caller's JWT
  */
 public record Caller(
@@ -55,22 +52,20 @@ public record Caller(
         .allMatch(subjects -> access.policy.get().allows(principal, action, subjects));
   }
 
-  /** Returns the share against which its new group or retention policy counts. */
+  /** Returns the share that a new group or retention policy of this caller is charged to. */
   public Share share(List<SubjectPattern> patterns) {
     return access.policy.get().shareOf(principal, patterns);
   }
 
-  /** Returns the subjects that it may list and describe. */
+  /** Returns the subjects that this caller may list and describe. */
   public List<SubjectPattern> visible() {
     return access.policy.get().visibleTo(principal);
   }
 
-  /**
-   * Watches an open stream, and calls {@code end} once, on any thread, if it may not continue.
-   *
-   * @param permitted throws if the stream lacks a permission
-   * @return must be run when the stream is over
-   */
+  /**  Watches an open stream, and calls {@code end} once, on any thread, if the stream is no longer authorized.
+ * @param permitted throws if the stream lacks a permission
+ * @return a cleanup task that must be run when the stream closes
+ */
   public Runnable watch(Runnable permitted, Consumer<BrokerException> end) {
     Runnable check =
         new Runnable() {
@@ -91,7 +86,7 @@ public record Caller(
     return () -> access.streamChecks.remove(check);
   }
 
-  /** Requires that the credential with which the call began is still valid. */
+  /** Checks that the credential with which the call started is still valid. */
   public void requireCredential() {
     requireUnexpired(Reason.CREDENTIAL_EXPIRED);
     if (!principal.keyHash().isEmpty()

@@ -10,7 +10,7 @@ import org.raftbroker.proto.admin.AccessPolicy;
 import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.server.cluster.MapEditor;
 
-/** The policy in the newest cluster map that this node knows. Any thread; nothing blocks. */
+/** The policy in the newest cluster map that this node knows. Thread-safe and non-blocking. */
 public final class CurrentPolicy {
   public static final String UNREADABLE =
       "the access policy has fields that this version does not know, so this node allows nothing; run a newer version";
@@ -55,7 +55,7 @@ public final class CurrentPolicy {
     return last != null && last.isDone() && !last.isCompletedExceptionally();
   }
 
-  /** Tries to confirm the policy, unless that is done or in progress. One thread. */
+  /** Tries to confirm the policy, unless that is done or in progress. Not thread-safe. */
   public void confirm() {
     CompletableFuture<?> last = confirmation;
     if (editor.current().isKnown() && (last == null || last.isCompletedExceptionally())) {
@@ -63,7 +63,7 @@ public final class CurrentPolicy {
     }
   }
 
-  /** Changes the policy, and returns a version of the cluster map that has the change. */
+  /** Changes the policy, and returns a version of the cluster map that includes the change. */
   public CompletableFuture<Long> change(ChangeAccessRequest change) {
     if (!editor.current().isKnown()) {
       throw unknown();

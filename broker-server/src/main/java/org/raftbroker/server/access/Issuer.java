@@ -38,12 +38,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies the tokens of one issuer (RFC 7519, RFC 8725). Any thread; blocks while it loads keys.
+ * Verifies the tokens of one issuer (RFC 7519, RFC 8725). Thread-safe; blocks while it loads keys.
  */
 final class Issuer {
   private static final Logger log = LoggerFactory.getLogger(Issuer.class);
 
-  /** Only signatures with a private key: HMAC would let anyone sign with the public one. */
+  /** Asymmetric algorithms only: with HMAC, anyone could sign a token with the public key. */
   private static final Set<JWSAlgorithm> ALGORITHMS =
       Set.of(
           JWSAlgorithm.RS256,
@@ -56,10 +56,10 @@ final class Issuer {
           JWSAlgorithm.ES384,
           JWSAlgorithm.ES512);
 
-  /** However many unknown key ids arrive, the keys are loaded at most twice in this time. */
+  /** The keys are loaded at most twice per interval, regardless of how many unknown key IDs arrive. */
   private static final Duration LOAD_INTERVAL = Duration.ofSeconds(10);
 
-  /** How long the last keys stay in use while the issuer does not answer. */
+  /** How long cached keys remain in use while the issuer is unreachable. */
   private static final Duration MAX_OUTAGE = Duration.ofHours(24);
 
   private static final int LOAD_TIMEOUT_MILLIS = 2_000;
@@ -122,7 +122,7 @@ final class Issuer {
     }
   }
 
-  /** Returns the token's principal, or throws the refusal. */
+  /** Returns the token's principal, or throws if the token is invalid. */
   Principal verify(SignedJWT token) {
     try {
       return principal(verifier.process(token, null));
@@ -164,10 +164,7 @@ final class Issuer {
     return Principal.named(names, claims.getExpirationTime().toInstant().toEpochMilli());
   }
 
-  /**
-   * Escapes dots, so that a claim "a.b" cannot pass for "b" nested in "a". Names that are qualified
-   * by a domain (RFC 7519, section 4.2) keep their dots.
-   */
+  /** Escapes dots, so that a claim "a.b" cannot be mistaken for "b" nested in "a". Names that are qualified by a domain (RFC 7519, section 4.2) keep their dots. */
   private static String escape(String claim) {
     return claim.contains("/") || claim.equals("kubernetes.io")
         ? claim
@@ -176,7 +173,7 @@ final class Issuer {
 
   private static void addNames(String path, @Nullable Object value, List<String> names) {
     if (value instanceof String text) {
-      // Without this, the claim "a" with the value "b:c" would pass for "a:b" with "c".
+      // Without this, the claim "a" with the value "b:c" would be mistaken for "a:b" with "c".
       names.add(path.replace(":", "%3A") + ":" + text);
     } else if (value instanceof List<?> values) {
       values.forEach(each -> addNames(path, each, names));

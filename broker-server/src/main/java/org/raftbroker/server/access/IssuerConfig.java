@@ -13,15 +13,13 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.config.ConfigSection;
 
-/**
- * An issuer of JSON Web Tokens. An item of {@code security.issuers}.
- *
- * @param name what the names of its principals begin with
- * @param issuer the claim {@code iss} of its tokens
- * @param audience must be in the claim {@code aud}
- * @param keys its JSON Web Key Set: a file, or a URL with HTTPS or on loopback
- * @param caFile the authorities of that URL; by default those that Java trusts
- * @param tokenFile a bearer token for that URL, as the API server of Kubernetes requires
+/**  A JSON Web Token issuer, configured as an item of {@code security.issuers}.
+ * @param name the prefix of the issuer's principal names
+ * @param issuer the expected {@code iss} claim
+ * @param audience a value that the {@code aud} claim must contain
+ * @param keys the JSON Web Key Set: a file, an HTTPS URL or a loopback URL
+ * @param caFile the CA certificates for that URL; defaults to the JVM's trust store
+ * @param tokenFile a bearer token for that URL, as required by the Kubernetes API server
  */
 public record IssuerConfig(
     String name,

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** Limits the log lines per minute and key, in bounded memory. Any thread. */
+/** Limits the log lines per minute and key, in bounded memory. Thread-safe. */
 final class LogRateLimit {
   /** Keys tracked per window. All further keys share one limit. */
   static final int MAX_KEYS = 1_000;

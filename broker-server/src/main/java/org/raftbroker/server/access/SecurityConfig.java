@@ -9,13 +9,10 @@ import org.raftbroker.config.ConfigSection;
 import org.raftbroker.tls.NodeCertificates;
 import org.raftbroker.tls.NodeCredentials;
 
-/**
- * Certificates, and the issuers of tokens. YAML section {@code security}.
- *
- * @param certificates the directory with {@code tls.crt}, {@code tls.key} and {@code ca.crt}. With
- *     it, all ports use TLS and all callers must authenticate. Default none
- * @param clientAuthorities a PEM file with the authorities that sign clients; default none
- * @param insecure whether a node without certificates may listen beyond loopback; default false
+/**  Certificates and token issuers. YAML section {@code security}.
+ * @param certificates the directory with {@code tls.crt}, {@code tls.key} and {@code ca.crt}. If set, all ports use TLS and all callers must authenticate. Default none
+ * @param clientAuthorities a PEM file with the CAs that sign client certificates; default none
+ * @param insecure whether a node without certificates may listen on non-loopback addresses; default false
  */
 public record SecurityConfig(
     @Nullable Path certificates,
@@ -26,7 +23,7 @@ public record SecurityConfig(
     issuers = List.copyOf(issuers);
   }
 
-  /** Reads the section of a node that listens on these addresses. */
+  /** Reads the section for a node that listens on the given addresses. */
   public static SecurityConfig read(ConfigSection yaml, List<Address> listen) {
     SecurityConfig config =
         new SecurityConfig(
@@ -50,7 +47,7 @@ public record SecurityConfig(
     return config;
   }
 
-  /** Reads the files of a node; fails if they cannot be used. */
+  /** Loads the node's certificate files, and fails if they are unusable. */
   public NodeCredentials credentials(String cluster, String id) throws IOException {
     return new NodeCredentials(
         cluster,

@@ -24,10 +24,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.message.Subject;
 
-/**
- * Verifies JSON Web Tokens on its own threads, and remembers the valid ones. Any thread; nothing
- * blocks.
- */
+/** Verifies JSON Web Tokens on dedicated threads and caches valid tokens. Thread-safe and non-blocking. */
 public final class Tokens {
   private static final int THREADS = 2;
   private static final int MAX_WAITING = 512;

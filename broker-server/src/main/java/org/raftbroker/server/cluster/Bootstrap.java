@@ -13,31 +13,22 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.cluster.BootstrapResponse;
 
-/**
- * Decides what a node with an empty disk does, based on what it has learned about all other nodes.
- * Pure.
- *
- * <p>An empty disk belongs either to a new cluster, or to a node that has lost everything it ever
- * acknowledged. In the first case the node may vote at once. In the second case its vote could make
- * the others lose messages. The cluster is new only if all first members answer that they have no
- * data either. It is not new if one of them may have voted, unless that member knows this very disk
- * as one of the first disks.
- *
- * <p>Members that joined later count as well, because they may be the only ones that still have
- * data.
+/**  Decides whether a node with an empty disk bootstraps, joins or waits, based on what it has learned about the other nodes. Has no side effects. 
+ * <p>An empty disk belongs either to a new cluster, or to a node that has lost everything it ever acknowledged. In the first case the node may vote immediately. In the second case its vote could cause message loss. The cluster is new only if all initial members report that they have no data either. It is not new if any of them may have voted, unless that member lists this disk as one of the initial disks. 
+ * <p>Members that joined later are considered too, because they may be the only nodes that still have data.
  */
 final class Bootstrap {
   private Bootstrap() {}
 
   sealed interface Decision {}
 
-  /** The cluster is new: start it on these disks, with a backup unless the point is empty. */
+  /** The cluster is new: bootstrap it on these disks, restoring a backup if a restore point is given. */
   record Begin(SortedMap<String, String> firstDisks, String restorePoint) implements Decision {}
 
   /** The cluster exists: join it with an empty disk. */
   record Join(String why) implements Decision {}
 
-  /** The answers do not decide yet: ask again. */
+  /** The responses are inconclusive: ask again. */
   record Wait(String why) implements Decision {}
 
   /**
@@ -50,12 +41,10 @@ final class Bootstrap {
    */
   record Discovery(SortedSet<String> withData, SortedSet<String> unreachable, boolean isComplete) {}
 
-  /**
-   * Decides what this node does.
-   *
-   * @param own what this node answers to the others
-   * @param answers of all other first members, by id; null if there is none
-   */
+  /**  Decides this node's next action.
+ * @param own this node's own bootstrap response
+ * @param answers the responses of all other initial members, by ID; null for a member that did not respond
+ */
   static Decision decide(
       BootstrapResponse own,
       SortedMap<String, @Nullable BootstrapResponse> answers,
@@ -106,13 +95,13 @@ final class Bootstrap {
                 String.join(", ", silent), silent.size() == 1 ? " does" : " do"));
   }
 
-  /** A node that is joining only because its own member list omits it is no sign of a cluster. */
+  /** A node that is joining only because its own member list omits it does not prove that a cluster exists. */
   private static boolean indicatesCluster(BootstrapResponse own, BootstrapResponse other) {
     return other.getBootstrapped()
         && (!other.getJoining() || other.getFirstMembersList().equals(own.getFirstMembersList()));
   }
 
-  /** Returns the settings on which two first members disagree, as text; empty if they agree. */
+  /** Returns the settings on which two initial members disagree, as text; empty if they agree. */
   private static String differences(BootstrapResponse own, BootstrapResponse other) {
     return Stream.of(
             difference("cluster.shards", own.getShards(), other.getShards()),

@@ -22,15 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * The time that stamps log entries and decides which messages have expired. It is the time of this
- * node's clock, unless the other nodes' clocks show that it is wrong ({@link ClockVote}); then it
- * is theirs. Otherwise, if a node whose clock is years ahead became leader, messages would expire
- * on all nodes, for good.
- *
- * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that
- * restarts or was suspended takes the cluster time from the other nodes. Any thread may read the
- * time; a separate thread compares the clocks.
+/**  The time source for log entry timestamps and message expiry. It follows this node's clock, unless the other nodes' clocks show that it is wrong ({@link ClockVote}), in which case it follows their clocks. Otherwise, if a node whose clock is years ahead became leader, messages would expire irreversibly on all nodes. 
+ * <p>If most clocks jump together, {@link ClusterTime} decides when to follow them. A node that restarts or was suspended takes the cluster time from the other nodes. Any thread may read the time; a separate thread compares the clocks.
  */
 public final class ClusterClock implements InstantSource {
   private static final Logger log = LoggerFactory.getLogger(ClusterClock.class);
@@ -38,13 +31,13 @@ public final class ClusterClock implements InstantSource {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long ANSWER_MILLIS = 2_000;
 
-  /** Clocks that all agreed are not read again for this time, unless this node's clock jumps. */
+  /** The interval between comparisons while all clocks agree, unless this node's clock jumps. */
   private static final Duration REST = Duration.ofSeconds(10);
 
-  /** How many clocks are read each time: enough to find the right time in a cluster of any size. */
+  /** Maximum number of clocks read per comparison, which is enough for a cluster of any size. */
   private static final int MAX_ASKED = 6;
 
-  /** After this time without another node's answer, a node trusts its own clock. */
+  /** After this time without another node's response, a node trusts its own clock. */
   private static final Duration ALONE = Duration.ofSeconds(5);
 
   private static final Duration SAVE_PERIOD = Duration.ofSeconds(10);
@@ -64,14 +57,15 @@ public final class ClusterClock implements InstantSource {
   private volatile boolean confirmsDowntime = true;
   private volatile long logAheadMillis;
 
-  // Until it is set, each comparison decides the time anew, and other nodes do not rely on it.
+  // While false, each comparison recomputes the time from scratch, and other nodes do not rely on
+  // this node's time.
   private volatile boolean isEstablished;
 
-  // Only touched by the comparison.
+  // Accessed only by the comparison task.
   private boolean allAgreed;
   private boolean hadProblem;
 
-  // Only touched by save.
+  // Accessed only by save().
   private @Nullable ClusterTime saved;
 
   /** The last comparison; {@code correction} is how far most clocks were ahead of this node's. */
@@ -83,14 +77,12 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /**
-   * Creates the clock.
-   *
-   * @param nanoClock a clock that never jumps
-   * @param ask reads a member's clock
-   * @param logMillis time of this node's newest log entry; 0 if it has none
-   * @param file keeps the cluster time across restarts
-   */
+  /**  Creates the clock.
+ * @param nanoClock a monotonic clock
+ * @param ask reads a member's clock
+ * @param logMillis time of this node's newest log entry; 0 if it has none
+ * @param file persists the cluster time across restarts
+ */
   public ClusterClock(
       InstantSource own,
       LongSupplier nanoClock,
@@ -139,17 +131,14 @@ public final class ClusterClock implements InstantSource {
         : expected;
   }
 
-  /**
-   * Returns the wall clock time of most nodes, even after a jump. It is for credentials: their
-   * issuers do not know the cluster time, and rejecting one is not irreversible.
-   */
+  /** Returns the wall clock time of most nodes, even after a jump. Used to validate credentials: their issuers do not know the cluster time, and rejecting a credential causes no permanent damage. */
   public Instant wallTime() {
     ClusterTime last = known.time;
     return Instant.ofEpochMilli(
         last.offsetMillis() == 0 ? millis() : last.wallMillisAt(nanoClock.getAsLong()));
   }
 
-  /** Returns a new entry's time. Throws shortly after a start, until the clocks are compared. */
+  /** Returns the timestamp for a new entry. After startup, throws until the clocks have been compared. */
   public long stampMillis() {
     if (!isEstablished) {
       establish();
@@ -247,7 +236,7 @@ public final class ClusterClock implements InstantSource {
         || !ClockVote.agree(millis(), own.millis());
   }
 
-  /** Reads the clocks of some other nodes, and decides the cluster time. */
+  /** Reads the clocks of some other nodes, and determines the cluster time. */
   void compare() throws InterruptedException {
     List<String> others = new ArrayList<>(peers.get());
     Collections.shuffle(others);
@@ -324,7 +313,7 @@ public final class ClusterClock implements InstantSource {
     }
   }
 
-  /** Continues from the cluster time of most nodes; if no node knows it, from the saved time. */
+  /** Continues from the cluster time of most nodes, or from the saved time if no node knows the cluster time. */
   private ClusterTime next(ClusterTime time, List<Response> responses, long pastMillis) {
     List<Long> times = new ArrayList<>(isEstablished ? List.of(time.millis()) : List.of());
     for (Response response : responses) {
@@ -337,7 +326,7 @@ public final class ClusterClock implements InstantSource {
       List<Long> ahead = times.stream().skip(1).map(other -> other - first).toList();
       return time.continueFrom(first + ClockVote.correction(ahead, pastMillis - first));
     }
-    // For a node of version 1.1, the cluster time is the wall clock time.
+    // On a version 1.1 node, the cluster time is the wall clock time.
     boolean hasOldPeer = responses.stream().anyMatch(one -> !one.reading.hasClusterMillis());
     SavedTime last = beforeRestart;
     return last == null || hasOldPeer

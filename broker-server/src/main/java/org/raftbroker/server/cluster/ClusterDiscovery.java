@@ -23,24 +23,17 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Lets an initial member with an empty disk find an existing cluster whose members are not in its
- * configuration. Nodes with data announce themselves continuously. The empty node listens for a
- * while, and queries every node that its membership provider knows.
- *
- * <p>{@link #search} blocks, and is for one thread at a time.
+/**  Lets an initial member with an empty disk find an existing cluster whose members are not in its configuration. Nodes with data announce themselves continuously. The empty node listens for a while, and queries every node that its membership provider knows. 
+ * <p>{@link #search} blocks, and must not be called concurrently.
  */
 public final class ClusterDiscovery {
   private static final Logger log = LoggerFactory.getLogger(ClusterDiscovery.class);
   private static final Duration ANNOUNCE_PERIOD = Duration.ofMillis(500);
 
-  /**
-   * Searches before a bootstrap, at least 3 s. A count, so that a paused process does not use up
-   * the time without listening.
-   */
+  /** The number of searches before bootstrapping, which take at least 3 s. This is a count rather than a duration, so that a paused process cannot use up the time without listening. */
   private static final int SEARCHES = 12;
 
-  /** At least 10 s for a single initial member, where one lost disk is enough for a mistake. */
+  /** A single initial member searches for at least 10 s, because one lost disk is enough to bootstrap by mistake. */
   private static final int SEARCHES_ALONE = 40;
 
   private final List<String> initialMembers;
@@ -49,7 +42,7 @@ public final class ClusterDiscovery {
   private final PeerConnections peers;
   private final AtomicInteger searchesLeft;
 
-  // Only touched by the task that announces.
+  // Confined to the announcement task.
   private int turn;
   private boolean hadForeignNodes;
 
@@ -74,7 +67,7 @@ public final class ClusterDiscovery {
     searchesLeft.set(0);
   }
 
-  /** Calls all initial members, and the others in turn, whose configurations may differ. */
+  /** Announces this node to all initial members, and round-robin to the other members, whose configurations may differ. */
   private void announce() {
     if (own.clusterId().get().isEmpty()) {
       return;
@@ -110,7 +103,8 @@ public final class ClusterDiscovery {
       }
     }
     withData.addAll(own.sightings().recent().keySet());
-    // An initial member may have just bootstrapped with this very disk; only its response tells.
+    // An initial member may have just bootstrapped with this disk, which only its response can
+    // show.
     withData.removeAll(initialMembers);
     boolean hasListened = searchesLeft.getAndUpdate(left -> Math.max(0, left - 1)) == 0;
     return new Discovery(withData, unreachable, hasListened && expected.isPresent());

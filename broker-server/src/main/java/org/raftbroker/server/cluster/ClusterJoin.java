@@ -26,11 +26,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Brings this node into the cluster. With an empty disk, it finds out whether the cluster is new or
- * exists. Then it enters the node, with its addresses, disk and version, into the cluster map.
- * Takes one step at a time; any thread may ask how far it is.
- */
+/** Joins this node to the cluster. If the disk is empty, first determines whether the cluster already exists. Then registers the node's addresses, disk and version in the cluster map. Steps run one at a time; any thread may query the progress. */
 public final class ClusterJoin {
   private static final Logger log = LoggerFactory.getLogger(ClusterJoin.class);
 
@@ -58,16 +54,16 @@ public final class ClusterJoin {
 
     boolean isEmpty();
 
-    /** Chooses the backup to restore, if any, given the choices of the other first members. */
+    /** Chooses the backup to restore, if any, given the choices of the other initial members. */
     void chooseRestorePoint(List<String> others) throws IOException;
 
-    /** Restores the first replicas, which may take hours; returns false if that is done already. */
+    /** Restores the initial replicas, which may take hours; returns false if they are already restored. */
     boolean restore(String point) throws IOException;
 
     /** Returns whether the configured databases have an earlier cluster's data. */
     boolean hasUsedDatabases();
 
-    /** Returns the map after this disk's forced recovery, if the map is from before it. */
+    /** Applies this disk's forced recovery to the map, if the map predates that recovery. */
     ClusterMap afterRecovery(ClusterMap map);
 
     void bootstrap(SortedMap<String, String> firstDisks, String restorePoint) throws IOException;
@@ -75,14 +71,14 @@ public final class ClusterJoin {
     /** Joins an existing cluster with an empty disk. */
     void join() throws IOException;
 
-    /** Returns the cluster's id; empty while it is unknown. */
+    /** Returns the cluster's ID; empty while it is unknown. */
     String clusterId();
 
-    /** Records the id and the feature level of a map in which this node has registered. */
+    /** Records the ID and the feature level of a map in which this node has registered. */
     void belongsTo(ClusterMap map) throws IOException;
   }
 
-  /** Starts nothing; {@code ownAnswer} is what this node tells the other first members. */
+  /** Creates the task without starting it. {@code ownAnswer} supplies this node's response to the other initial members. */
   public ClusterJoin(
       Disk disk,
       ClusterMember self,
@@ -101,7 +97,7 @@ public final class ClusterJoin {
     upkeep.every(Duration.ZERO, PERIOD, () -> task.run(this::step));
   }
 
-  /** Returns what keeps this node out of the cluster, as text for people; null if nothing does. */
+  /** Returns a human-readable reason why this node has not joined the cluster, or null if there is none. */
   public @Nullable String waitsFor() {
     return waitsFor;
   }
@@ -116,7 +112,7 @@ public final class ClusterJoin {
     return removed;
   }
 
-  /** Takes the next step now. Any thread; may block. */
+  /** Runs the next step now. Thread-safe; may block. */
   public synchronized void step() throws IOException, InterruptedException {
     try {
       if (disk.isUndecided()) {
@@ -127,7 +123,7 @@ public final class ClusterJoin {
         removed = true;
         wait("this node was removed from the cluster; stop it, or restart it to add it again");
       } else {
-        disk.belongsTo(editor.current().map()); // its level may have risen
+        disk.belongsTo(editor.current().map()); // the feature level may have increased
         waitsFor = null;
       }
     } catch (IOException | RuntimeException e) {
@@ -137,7 +133,7 @@ public final class ClusterJoin {
   }
 
   private void wait(String why) {
-    // The text can have numbers that always change. Log it again only if the problem changes.
+    // The text may contain constantly changing numbers. Log it again only if the problem changes.
     String before = waitsFor;
     if (before == null || !withoutNumbers(why).equals(withoutNumbers(before))) {
       log.atInfo().addKeyValue("why", why).log("this node is not in the cluster");
@@ -176,16 +172,13 @@ public final class ClusterJoin {
     }
   }
 
-  /**
-   * Decides with a restore point that stayed the same while this node asked the others. So no two
-   * members begin with different ones.
-   */
+  /** Makes the bootstrap decision, using a restore point that did not change while the other members were queried. This ensures that all members bootstrap from the same restore point. */
   private Decision decide(List<String> firstMembers) throws IOException, InterruptedException {
     BootstrapResponse own = ownAnswer.get();
     Bootstrap.Discovery found = discovery.search();
     SortedMap<String, @Nullable BootstrapResponse> answers = discovery.ask(firstMembers);
     List<BootstrapResponse> given = answers.values().stream().flatMap(Stream::ofNullable).toList();
-    // A node that joins needs no backup, which may be long gone.
+    // A joining node does not need the backup, which may have been deleted long ago.
     boolean isNew =
         found.withData().isEmpty() && given.stream().noneMatch(BootstrapResponse::getBootstrapped);
     if (isNew) {
@@ -204,10 +197,7 @@ public final class ClusterJoin {
         : decision;
   }
 
-  /**
-   * Enters this node into the cluster map. Only then does an empty disk get the cluster's id: the
-   * change needs a majority, so a survivor of an earlier cluster cannot have supplied the map.
-   */
+  /** Registers this node in the cluster map. Only then does an empty disk get the cluster's ID: the change needs a majority, so a survivor of an earlier cluster cannot have supplied the map. */
   private void register() throws IOException, InterruptedException {
     CurrentMap current = editor.current();
     if (!current.isKnown()) {
@@ -258,7 +248,7 @@ public final class ClusterJoin {
         : String.valueOf(root.getMessage());
   }
 
-  /** A disk of the cluster could still vote and lead, and so stall the upgrade. */
+  /** Handles a version that is too old. A node with cluster data could still vote and lead, which would stall the upgrade. */
   private void refuse(ClusterMap map) throws IOException {
     String why = FeatureLevel.tooHigh("the cluster", map.levels().target());
     wait(why);
@@ -268,7 +258,7 @@ public final class ClusterJoin {
     }
   }
 
-  /** Completes with the reason if the cluster has left this node's version behind. */
+  /** Completes with the reason if this node's version is too old for the cluster. */
   public CompletableFuture<String> tooOld() {
     return tooOld;
   }

@@ -21,10 +21,7 @@ import org.raftbroker.proto.cluster.ScheduleRecoveryResponse;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.server.membership.Member;
 
-/**
- * Answers other nodes' questions about the cluster. Runs on event loops and never blocks. Its
- * callers are checked before they reach it.
- */
+/** Serves cluster metadata requests from other nodes. Runs on event loops and never blocks. Callers are authenticated before they reach this service. */
 public final class ClusterService extends ClusterGrpc.ClusterImplBase {
   private final Supplier<BootstrapResponse> self;
   private final CurrentMap current;
@@ -40,7 +37,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
     void accept(RecoveryPlan plan) throws IOException;
   }
 
-  /** Creates the service; {@code self} is what this node knows of itself and its disk. */
+  /** Creates the service; {@code self} supplies the state of this node and its disk. */
   public ClusterService(
       Supplier<BootstrapResponse> self,
       CurrentMap current,
@@ -63,7 +60,7 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
 
   @Override
   public void awaitMap(AwaitMapRequest request, StreamObserver<MapVersion> response) {
-    // Version 0 means that the caller knows no map, so answer at once. Otherwise, nodes that start
+    // Version 0 means that the caller knows no map, so respond immediately. Otherwise, nodes that start
     // together would wait for each other while the map is in their own replicas.
     long patienceMillis = request.getAfterVersion() == 0 ? 0 : MapWatcher.PATIENCE_MILLIS;
     var unused =
@@ -112,8 +109,8 @@ public final class ClusterService extends ClusterGrpc.ClusterImplBase {
 
   private static MapVersion answer(CurrentMap.Versioned known, long afterVersion) {
     MapVersion.Builder answer = MapVersion.newBuilder().setVersion(known.version());
-    // Leave out a map that the caller knows. Every node without a replica of shard 0 asks every few
-    // seconds, and the map grows with the cluster.
+    // Omit the map if the caller already has it. Every node without a replica of shard 0 polls
+    // every few seconds, and the map grows with the cluster.
     if (known.version() > afterVersion) {
       answer.setMap(ClusterMapCodec.toProto(known.map()));
     }

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The cluster time at one instant, and the rules by which it follows the wall clock. Pure.
+ * The cluster time at one instant, and the rules by which it follows the wall clock. Has no side effects.
  *
  * <p>Moving forward deletes messages, and log time can never move back. Cluster time therefore
  * ignores a step of the wall clock, and advances with the monotonic clock, until the wall clock has
@@ -31,7 +31,7 @@ record ClusterTime(
   /** A smaller forward step, as after a live migration of a VM, is adopted immediately. */
   private static final Duration SMALL_STEP = Duration.ofMinutes(1);
 
-  /** While slewing, cluster time loses one part in this many. */
+  /** While slewing, cluster time runs slower by the reciprocal of this value. */
   private static final int SLEW_DIVISOR = 10;
 
   static ClusterTime of(long nanos, long wallMillis) {
@@ -70,7 +70,7 @@ record ClusterTime(
     return at(adopts ? wallMillis : knownMillis, true);
   }
 
-  /** Decides the time after a restart, when no running node knows it. */
+  /** Determines the time after a restart, when no running node knows it. */
   ClusterTime restartFrom(SavedTime saved) {
     for (long candidate : List.of(wallMillis, wallMillis - saved.offsetMillis())) {
       long downtime = candidate - saved.millis();
@@ -78,7 +78,7 @@ record ClusterTime(
         return at(candidate, true);
       }
     }
-    // Serving with the saved time is no option: after a real outage, new messages would get old
+    // Serving with the saved time is not an option: after a real outage, new messages would get old
     // timestamps, and expire as soon as the time is corrected.
     return isStableFor(CONFIRMATION)
         ? at(Math.max(wallMillis, saved.millis()), true)

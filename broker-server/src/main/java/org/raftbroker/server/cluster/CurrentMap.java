@@ -10,12 +10,9 @@ import java.util.function.Consumer;
 import org.raftbroker.message.Layout;
 import org.raftbroker.raft.placement.ClusterMap;
 
-/**
- * The newest cluster map that this node knows. It never goes back to an older one. Until a map is
- * known, it is the one expected from the configuration, with version 0. Any thread; nothing blocks.
- */
+/** The newest cluster map that this node knows. The version never decreases. Until a map is received, this holds a provisional map derived from the configuration, with version 0. Thread-safe and non-blocking. */
 public final class CurrentMap {
-  /** The shard that keeps the cluster map. It exists in every cluster. */
+  /** The shard that stores the cluster map. It exists in every cluster. */
   public static final int SHARD = 0;
 
   private final List<Consumer<ClusterMap>> watchers = new CopyOnWriteArrayList<>();
@@ -23,7 +20,7 @@ public final class CurrentMap {
   private final Layout first;
   private volatile Versioned current;
 
-  /** A map with its version; 0 if the map is only expected. */
+  /** A map and its version, which is 0 for the provisional map. */
   public record Versioned(long version, ClusterMap map) {}
 
   private record Waiting(long after, CompletableFuture<Versioned> answer) {}
@@ -33,7 +30,7 @@ public final class CurrentMap {
     this.first = Layout.of(expected.placements().size());
   }
 
-  /** Returns the layout that the cluster began with. */
+  /** Returns the cluster's initial layout. */
   public Layout first() {
     return first;
   }

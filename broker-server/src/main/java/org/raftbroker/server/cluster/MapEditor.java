@@ -11,14 +11,11 @@ import org.raftbroker.raft.placement.ClusterMap;
 import org.raftbroker.raft.placement.ClusterMapCodec;
 import org.raftbroker.raft.placement.Levels;
 
-/**
- * Changes the cluster map, from any node. It reads the map, changes it, and replaces it if it has
- * not changed meanwhile; otherwise it starts again. Any thread; nothing blocks.
- */
+/** Updates the cluster map from any node, with a compare-and-swap that is retried on conflict. Thread-safe and non-blocking. */
 public record MapEditor(CurrentMap current, Shard shard) {
   private static final int MAX_ATTEMPTS = 20;
 
-  /** How long to wait until another node's change is known here. */
+  /** How long to wait for another node's change to reach this node. */
   private static final long NEWS_MILLIS = 1_000;
 
   /**
@@ -62,7 +59,7 @@ public record MapEditor(CurrentMap current, Shard shard) {
             });
   }
 
-  /** Keeps a version that is too old out of the cluster: without a change, it cannot register. */
+  /** Keeps outdated versions out of the cluster: a node that cannot change the map cannot register. */
   private static void requireSupported(Levels levels) {
     if (!levels.isSupported()) {
       throw new BrokerException(

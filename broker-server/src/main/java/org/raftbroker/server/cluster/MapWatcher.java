@@ -25,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps {@link CurrentMap} up to date: from this node's replica of the shard that keeps the map, or
+ * Keeps {@link CurrentMap} up to date: from this node's replica of the shard that stores the map, or
  * from other nodes if this node has no such replica or it is behind. Its task may block.
  */
 public final class MapWatcher {
@@ -33,7 +33,7 @@ public final class MapWatcher {
 
   private static final long POLL_MILLIS = 200;
 
-  /** How long another node may wait for a newer map before it answers. */
+  /** The long-poll timeout: how long a peer may wait for a newer map before it responds. */
   static final long PATIENCE_MILLIS = 5_000;
 
   private final CurrentMap current;
@@ -41,17 +41,13 @@ public final class MapWatcher {
   private final Supplier<List<String>> peers;
   private final BiFunction<String, Long, CompletableFuture<MapVersion>> ask;
 
-  // Only touched by the task.
+  // Confined to the task.
   private final Map<String, String> lastRefusalByPeer = new HashMap<>();
 
-  /**
-   * Creates the watcher.
-   *
-   * @param own returns the map of this node's replica; {@link VersionedMap#NONE} if this node has
-   *     no replica or its replica has no leader. Its vote may have been removed, and then it
-   *     receives no more updates
-   * @param ask asks a member for a map after a version; must complete within a few seconds
-   */
+  /**  Creates the watcher.
+ * @param own returns the map of this node's replica; {@link VersionedMap#NONE} if this node has no replica or its replica has no leader. Such a replica may have been removed from the voters, and then receives no more updates
+ * @param ask asks a member for a map newer than the given version; must complete within a few seconds
+ */
   public MapWatcher(
       CurrentMap current,
       Supplier<VersionedMap> own,
@@ -64,8 +60,8 @@ public final class MapWatcher {
   }
 
   public void start(Scheduler upkeep) {
-    // The local replica does not report a new map, and reading it costs nothing. Other nodes may
-    // reject calls at once, and must not be flooded.
+    // The local replica sends no change notifications, but is cheap to poll. Other nodes may reject
+    // calls immediately, and must not be flooded.
     upkeep.repeat("cluster-map", Duration.ZERO, Duration.ofMillis(POLL_MILLIS), this::poll);
   }
 
@@ -75,13 +71,13 @@ public final class MapWatcher {
     }
   }
 
-  /** Reads the map of this node's replica. Returns whether it has one. */
+  /** Reads the map from the local replica. Returns whether the replica has a map. */
   private boolean readHere() {
     VersionedMap here;
     try {
       here = own.get();
     } catch (StoreException e) {
-      return false; // the replica does not exist here, or is out of service
+      return false; // the local replica is missing or out of service
     }
     if (here.version() > current.get().version()) {
       current.offer(here.version(), ClusterMapCodec.decode(ByteString.copyFrom(here.content())));
@@ -101,7 +97,7 @@ public final class MapWatcher {
           current.offer(answer.getVersion(), ClusterMapCodec.fromProto(answer.getMap()));
         }
         if (answer.getVersion() > 0) {
-          return; // it knows the map, even if it has no newer one
+          return; // the peer has the map, even if it has no newer version
         }
       } catch (ExecutionException e) {
         lastFailure = e;
@@ -114,7 +110,7 @@ public final class MapWatcher {
   }
 
   /**
-   * Returns a peer's answer; null as soon as this node's replica has the map again. After an
+   * Returns a peer's response; null as soon as this node's replica has the map again. After an
    * election, followers may be asking each other, and would both miss what their replicas apply.
    */
   private @Nullable MapVersion awaitUnlessHere(CompletableFuture<MapVersion> answer)
@@ -130,7 +126,7 @@ public final class MapWatcher {
     }
   }
 
-  /** Warns if the peer has another cluster or other settings: this does not resolve itself. */
+  /** Warns if the peer belongs to another cluster or has different settings: this does not resolve itself. */
   private void warnIfRefused(String peer, @Nullable Throwable cause) {
     Status status = Status.fromThrowable(cause == null ? new TimeoutException() : cause);
     String why = String.valueOf(status.getDescription());

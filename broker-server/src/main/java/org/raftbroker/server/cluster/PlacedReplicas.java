@@ -9,10 +9,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.raft.placement.ClusterMap;
 
-/**
- * Lists the replicas of each shard: first those that the cluster map wants, then those that it
- * wanted before. While a replica moves, the old one still serves. Any thread.
- */
+/** Lists each shard's replicas: first those currently assigned by the cluster map, then those previously assigned. During a move, the old replica keeps serving. Thread-safe. */
 public final class PlacedReplicas implements ReplicaDirectory {
   private final CurrentMap current;
   private volatile List<List<String>> replicas;
@@ -49,7 +46,7 @@ public final class PlacedReplicas implements ReplicaDirectory {
     return of(replicas, shard);
   }
 
-  /** A shard that is newer than the list is where its parent is. */
+  /** Returns a shard's replicas. A shard that is not in the list yet has the same replicas as its parent. */
   private List<String> of(List<List<String>> byShard, int shard) {
     return shard < byShard.size()
         ? byShard.get(shard)

@@ -24,11 +24,7 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Writes the first cluster map, then changes it step by step until all replicas are where they
- * should be. Active on the node that leads the shard with the map. It keeps no important state, so
- * the next leader continues from the map. Its task may block.
- */
+/** Writes the initial cluster map, then changes it step by step until all replicas are where they should be. Active on the node that leads the shard with the map. It keeps no important state, so the next leader continues from the map. Its task may block. */
 public final class PlacementDriver {
   private static final Logger log = LoggerFactory.getLogger(PlacementDriver.class);
 
@@ -41,15 +37,13 @@ public final class PlacementDriver {
   private final IntFunction<@Nullable Set<String>> settledVoters;
   private final Membership membership;
 
-  // The placements of the shards whose replicas match them. Saves repeated questions.
+  // Caches the placements that shards have already reached, to avoid repeated queries.
   private final Map<Integer, List<String>> settled = new HashMap<>();
 
-  /**
-   * Creates the driver; {@link #start} begins.
-   *
-   * @param leadsTheMap whether this node leads the shard that keeps the map
-   * @param settledVoters the voters of a shard; null if they are unknown or changing. May block
-   */
+  /**  Creates the driver, which is idle until {@link #start} is called.
+ * @param leadsTheMap whether this node leads the shard that stores the map
+ * @param settledVoters the voters of a shard; null if they are unknown or changing. May block
+ */
   public PlacementDriver(
       PlacementConfig config,
       MapEditor editor,
@@ -67,7 +61,7 @@ public final class PlacementDriver {
     upkeep.repeat("placement", PERIOD, PERIOD, this::reconcile);
   }
 
-  /** Makes the next change now, if one is due. Any thread; may block. */
+  /** Makes the next change now, if one is due. Thread-safe; may block. */
   public synchronized void reconcile()
       throws InterruptedException, ExecutionException, TimeoutException {
     if (!leadsTheMap.getAsBoolean()) {
@@ -99,10 +93,7 @@ public final class PlacementDriver {
     }
   }
 
-  /**
-   * Removes members that left on purpose. Failed members keep their replicas: without them, new
-   * messages would be acknowledged by fewer disks, only because a node may be slow.
-   */
+  /** Removes members that left deliberately. Failed members keep their replicas: without them, new messages would be acknowledged by fewer disks, only because a node may be slow. */
   private ClusterMap withoutWhoLeft(ClusterMap map) {
     ClusterMap changed = map;
     for (MemberView view : membership.members()) {

@@ -8,11 +8,7 @@ import org.raftbroker.message.Layout;
 import org.raftbroker.raft.ReplicatedShards;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Enters the shards that splits have made into the cluster map, from which all other nodes learn of
- * them. The parent's leader does so at once. Every node that knows of a split does so a little
- * later, in case that leader has died. Its task may block.
- */
+/** Records the shards created by splits in the cluster map, from which the other nodes learn of them. The parent shard's leader records a split immediately. Every other node that knows of the split does so after a delay, in case that leader has crashed. The task may block. */
 public final class SplitRecorder {
 
   private static final Duration PERIOD = Duration.ofMillis(100);
@@ -22,7 +18,7 @@ public final class SplitRecorder {
   private final MapEditor editor;
   private final ReplicatedShards shards;
 
-  // Only touched by step.
+  // Accessed only by step().
 
   private int periodsBehind;
 

@@ -20,18 +20,14 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Runs the timer of an upgrade, and brings the archive and all shards to the map's target level.
- * Active on the node that leads the shard with the map. Each step may be repeated, so the next
- * leader continues from the map. Its task may block.
- */
+/** Runs the finalization timer, and raises the archive and all shards to the map's target feature level. Active on the node that leads the shard with the map. Each step is idempotent, so the next leader continues from the map. Its task may block. */
 public final class UpgradeDriver {
   private static final Logger log = LoggerFactory.getLogger(UpgradeDriver.class);
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long CHANGE_SECONDS = 15;
 
-  /** After a failure, because each attempt of a migration fills the log. */
+  /** The retry delay after a failure, because each migration attempt logs heavily. */
   private static final Duration PAUSE = Duration.ofSeconds(5);
 
   private final UpgradeConfig config;
@@ -46,11 +42,9 @@ public final class UpgradeDriver {
   private long failedNanos;
   private volatile @Nullable ExecutionException failure;
 
-  /**
-   * Creates the driver; {@link #start} begins.
-   *
-   * @param raiseArchive migrates the shared databases to a level, if the cluster has any; blocks
-   */
+  /**  Creates the driver, which is idle until {@link #start} is called.
+ * @param raiseArchive migrates the shared databases to a feature level, if the cluster has any; blocks
+ */
   public UpgradeDriver(
       UpgradeConfig config,
       MapEditor editor,
@@ -70,13 +64,13 @@ public final class UpgradeDriver {
     upkeep.repeat("upgrade", PERIOD, PERIOD, this::step);
   }
 
-  /** Returns why the target level cannot be reached now, for people; null if nothing failed. */
+  /** Returns a human-readable reason why the target level cannot be reached, or null if nothing has failed. */
   public @Nullable String problem() {
     ExecutionException last = failure;
     return last == null ? null : last.getMessage();
   }
 
-  /** Takes the next step now, if one is due. Any thread; may block. */
+  /** Runs the next step now, if one is due. Thread-safe; may block. */
   public synchronized void step()
       throws InterruptedException, ExecutionException, TimeoutException {
     ClusterMap map = editor.current().map();
@@ -128,11 +122,13 @@ public final class UpgradeDriver {
 
   private void raise(int level) throws InterruptedException, ExecutionException, TimeoutException {
     raiseArchive.accept(level);
-    // A shard that is split off meanwhile may be a copy from before its parent was raised.
+    // A shard created by a concurrent split may have been copied before its parent's level was
+    // raised.
     for (int shard = 0; shard < shards.all().size(); shard++) {
       await(shards.get(shard).submit(new RaiseLevel(level)));
     }
-    // Last, because nodes use the level's features as soon as they see it in the map.
+    // Update the map last, because nodes use the level's features as soon as they see it in the
+    // map.
     await(editor.change(map -> map.withLevels(map.levels().reached(level))));
     raisedTo = level;
     log.atInfo().addKeyValue("featureLevel", level).log("all shards have the feature level");

@@ -1,8 +1,4 @@
-/**
- * This node's part in the cluster: how it joins, how it learns the cluster map, and, on the leader
- * of the shard that keeps the map, where replicas are placed. Depends on shards, peers and
- * membership, but not on the public service.
- */
+/** The control plane: joining the cluster, watching the cluster map, and, on the leader of the shard that stores the map, placing replicas. Depends on shards, peers and membership, but not on the public service. */
 @NullMarked
 package org.raftbroker.server.cluster;
 

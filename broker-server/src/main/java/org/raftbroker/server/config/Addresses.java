@@ -8,7 +8,7 @@ import org.raftbroker.config.ConfigSection;
 
 /** Reads addresses from the configuration. */
 final class Addresses {
-  /** Replaces a missing address while the configuration is read. Never used afterwards. */
+  /** A placeholder for a missing address while the configuration is read. Never used afterwards. */
   static final Address NONE = new Address("none.invalid", 1);
 
   private Addresses() {}
@@ -17,7 +17,7 @@ final class Addresses {
     return Address.read(yaml, key, "", "host:port, as 10.0.0.1:9091 or [::1]:9091");
   }
 
-  /** Returns an address for other nodes. Reports wildcards, and host names that gRPC refuses. */
+  /** Reads an advertised address. Reports wildcard addresses and host names that gRPC rejects as problems. */
   static Optional<Address> readAdvertised(ConfigSection yaml, String key) {
     Optional<Address> address = read(yaml, key);
     if (address.filter(Address::isWildcard).isPresent()) {

@@ -3,7 +3,7 @@ package org.raftbroker.server.config;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A configuration with which a node cannot start. The message lists all problems at once. */
+/** Indicates an invalid configuration that prevents startup. The message lists all problems. */
 public final class ConfigException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

@@ -14,9 +14,9 @@ import java.util.Optional;
 import java.util.function.Function;
 import org.raftbroker.config.ConfigSection;
 
-/** A YAML file with the variables that override it, read once. Settings are in reading order. */
+/** A parsed YAML file with its environment variable overrides. Settings are listed in the order in which they were read. */
 record ConfigFile<T>(T config, List<Setting> settings) {
-  /** Larger than any configuration, but small enough if the path names a wrong file. */
+  /** Larger than any real configuration, but limits memory use if the path points to the wrong file. */
   private static final int MAX_BYTES = 1 << 20;
 
   /** Reads a whole file. Throws a {@link ConfigException} with all problems, if there are any. */

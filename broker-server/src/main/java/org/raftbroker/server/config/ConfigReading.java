@@ -7,10 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.raftbroker.config.Secret;
 
-/**
- * The state while one file and its environment variables are read: the keys that were asked for,
- * and the problems. Shared by all sections of the file. Only touched on the reading thread.
- */
+/** The state of reading one file and its environment overrides: the keys that were requested, and the problems. Shared by all sections of the file. Confined to the reading thread. */
 final class ConfigReading {
   private final Map<KeyPath, YamlNode> file;
   private final Environment environment;
@@ -25,21 +22,21 @@ final class ConfigReading {
     this.problems = problems;
   }
 
-  /** A value, its line or variable, and its place as error texts name it. */
+  /** A value, its source line or variable, and its location as shown in error messages. */
   record Found(String source, String where, String text) {}
 
-  /** Returns whether the file has something there, or the environment something below it. */
+  /** Returns whether the file has an entry at this path, or the environment has a variable below it. */
   boolean has(KeyPath path) {
     return file.containsKey(path) || environment.isBelow(path);
   }
 
-  /** Records that a section or a list is read, and reports anything else in its place. */
+  /** Registers a section or list as known, and reports a problem if the file has a different type at that path. */
   void know(KnownKey key) {
     known.put(key.path(), key);
     checkKind(key);
   }
 
-  /** Records the value in effect of a key. The list of settings keeps this order. */
+  /** Records a key's effective value. Settings are listed in the order of these calls. */
   void settle(KnownKey key, String value) {
     Found found = foundByPath.get(key.path());
     String shown = value.isEmpty() && found == null ? "(not set)" : value;
@@ -92,7 +89,7 @@ final class ConfigReading {
     }
   }
 
-  /** Reports keys of the file and variables that no configuration record has read. */
+  /** Reports file keys and environment variables that no configuration record has read. */
   void reportUnknown() {
     file.forEach(
         (path, node) -> {
@@ -104,7 +101,7 @@ final class ConfigReading {
     environment.reportUnknown(List.copyOf(known.values()), problems);
   }
 
-  /** Returns whether a configuration record has read what is below this place of the file. */
+  /** Returns whether a configuration record has read the contents of this section. */
   private boolean isRead(KeyPath section) {
     KnownKey key = known.get(section);
     YamlNode node = file.get(section);

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
-/** The environment variables that override the file: one for each key. */
+/** The environment variables that override the file, one per key. */
 final class Environment {
   /** Ignored: Kubernetes sets these in every pod for a service named broker-something. */
   private static final Pattern SERVICE_LINK =
@@ -29,7 +29,7 @@ final class Environment {
   Environment(Map<String, String> environment) {
     environment.forEach(
         (name, value) -> {
-          // Compose files and manifests set a variable to an empty text if it has no value.
+          // Compose files and manifests set a variable to an empty string if it has no value.
           if (name.startsWith(KeyPath.VARIABLE_PREFIX) && !value.isEmpty()) {
             valueByName.put(name, value);
           }

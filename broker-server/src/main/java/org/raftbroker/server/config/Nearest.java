@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Optional;
 import org.raftbroker.config.EditDistance;
 
-/** Finds the name that a misspelt one most likely stands for. */
+/** Suggests the most likely correction for a misspelled name. */
 final class Nearest {
   private Nearest() {}
 
@@ -23,7 +23,7 @@ final class Nearest {
                 .thenComparing(Comparator.naturalOrder()));
   }
 
-  /** Returns whether the two differ only in case and in the marks between words. */
+  /** Returns whether the two names differ only in case and word separators. */
   static boolean isSame(String typed, String candidate) {
     return letters(typed).equals(letters(candidate));
   }

@@ -53,7 +53,7 @@ public record NodeConfig(
     ConsoleConfig console,
     TracingConfig tracing,
     ShutdownConfig shutdown) {
-  /** Replaces an unknown member while the configuration is read. Never used afterwards. */
+  /** A placeholder for an unknown member while the configuration is read. Never used afterwards. */
   private static final Member NOBODY =
       new Member("", Addresses.NONE, Addresses.NONE, Addresses.NONE);
 
@@ -84,7 +84,7 @@ public record NodeConfig(
     ConfigSection membership = yaml.section("membership");
     boolean hasGossip = self.map(Member::gossip).isPresent();
     MembershipConfig provider = MembershipConfig.read(membership, hasGossip);
-    // The defaults of caches follow the heap, but must stay within their limits.
+    // Default cache sizes scale with the heap, but must stay within their allowed ranges.
     long heapBytes = Math.min(Runtime.getRuntime().maxMemory(), 64 * ConfigSection.GIB);
     NodeConfig config =
         new NodeConfig(
@@ -125,11 +125,7 @@ public record NodeConfig(
     return config;
   }
 
-  /**
-   * Limits a setting to half of the heap, so that the rest of the node has enough memory. The
-   * memory may be needed at once, or when a killed node reads its log again; without the limit, the
-   * process could fail at each start.
-   */
+  /** Limits a setting to half of the heap, so that the rest of the node has enough memory. The memory may be needed all at the same time, or when a killed node replays its log; without the limit, the process could fail at each start. */
   private static void checkHeap(ConfigSection yaml, String key, long bytes) {
     long most = Runtime.getRuntime().maxMemory() / 2;
     if (bytes > most) {

@@ -5,7 +5,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** The problems of a configuration, one line each. Only touched on the reading thread. */
+/** Collects configuration problems, one line each. Confined to the reading thread. */
 final class Problems {
   private final List<String> lines = new ArrayList<>();
   private final Set<KeyPath> faulty = new HashSet<>();
@@ -15,14 +15,14 @@ final class Problems {
     lines.add(line);
   }
 
-  /** Adds a problem of a key. A second one is ignored: it only follows from the first. */
+  /** Adds a problem for a key. Further problems for the same key are ignored, because they are consequences of the first. */
   void add(KeyPath path, String line) {
     if (faulty.add(path)) {
       lines.add(line);
     }
   }
 
-  /** Returns whether a section above has a problem, so that its keys cannot be found. */
+  /** Returns whether an enclosing section has a problem, so that its keys cannot be found. */
   boolean isAbove(KeyPath path) {
     for (KeyPath above = path.parent(); above != null; above = above.parent()) {
       if (faulty.contains(above)) {

@@ -1,9 +1,6 @@
 package org.raftbroker.server.config;
 
-/**
- * A setting of a running node, for people: the value as written in a file, unless it is secret, and
- * the line of the file, the variable or "default".
- */
+/** An effective setting, for display. The value is in file syntax, unless it is secret. The source is a line in the file, an environment variable or "default". */
 public record Setting(String key, String value, String source) {
   @Override
   public String toString() {

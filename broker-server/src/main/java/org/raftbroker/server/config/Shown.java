@@ -1,6 +1,6 @@
 package org.raftbroker.server.config;
 
-/** Formats values for messages: short, and on one line. */
+/** Formats values for error messages, shortened to a single line. */
 final class Shown {
   private static final int MAX_CHARS = 60;
 

@@ -13,14 +13,11 @@ import tools.jackson.core.ObjectReadContext;
 import tools.jackson.dataformat.yaml.YAMLFactory;
 import tools.jackson.dataformat.yaml.YAMLParser;
 
-/**
- * Parses YAML text into one node for each path. It uses the token stream, because a finished tree
- * no longer has lines, repeated keys and aliases, which error texts need.
- */
+/** Parses YAML text into one node for each path. It uses the token stream, because a parsed tree loses line numbers, duplicate keys and aliases, which error messages need. */
 record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nodes) {
   private static final YAMLFactory YAML = new YAMLFactory();
 
-  /** Parses one document. Returns its nodes, each before those below; empty if it is no map. */
+  /** Parses one document. Returns its nodes in pre-order, or empty if the document is not a mapping. */
   static Optional<Map<KeyPath, YamlNode>> parse(String text, Problems problems) {
     try (JsonParser parser = YAML.createParser(ObjectReadContext.empty(), text)) {
       return new YamlFile((YAMLParser) parser, problems, new LinkedHashMap<>()).document();
@@ -52,7 +49,7 @@ record YamlFile(YAMLParser parser, Problems problems, Map<KeyPath, YamlNode> nod
     return Optional.empty();
   }
 
-  /** Adds the node of the current token and all nodes below it. Returns the first. */
+  /** Adds the node for the current token and all its descendants, and returns that node. */
   private YamlNode read(KeyPath path, int line) {
     YamlNode node = node(path, line);
     YamlNode first = nodes.putIfAbsent(path, node);

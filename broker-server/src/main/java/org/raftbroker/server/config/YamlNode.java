@@ -1,10 +1,8 @@
 package org.raftbroker.server.config;
 
-/**
- * What a YAML file has at one place.
- *
- * @param text a value as written, so that a number keeps its zeros; empty for the other kinds
- * @param line for error texts
+/**  The content of a YAML file at one path.
+ * @param text a scalar exactly as written, so that a number keeps its zeros; empty for other kinds
+ * @param line the line number, for error messages
  */
 record YamlNode(Kind kind, String text, int line) {
   enum Kind {
@@ -20,7 +18,7 @@ record YamlNode(Kind kind, String text, int line) {
       this.text = text;
     }
 
-    /** Returns what people call it, to follow "is". */
+    /** Returns a human-readable name, phrased to follow "is". */
     @Override
     public String toString() {
       return text;

@@ -41,19 +41,15 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.server.http.Exchange;
 
-/**
- * The JSON API of the console's page. Requests become gRPC calls. It can read, publish, pause
- * groups, and resend and drop dead letters. It changes nothing else. Calls wait for the node, so
- * only the console's threads may use it.
- */
+/** The JSON API behind the console. Requests are translated to gRPC calls. It can read, publish, pause groups, and resend and drop dead letters. It changes nothing else. Calls block, so only the console's threads may use it. */
 record Api(OwnNode node, OtherNodes others) {
   /** Short, so that a node that hangs does not delay the page's next update. */
   private static final Duration OTHERS_PATIENCE = Duration.ofMillis(800);
 
-  /** How much of a body a page can show. The page says if a body is longer. */
+  /** Maximum number of body bytes to display. The page indicates when a body is truncated. */
   private static final int SHOWN_BODY_BYTES = 64 * 1024;
 
-  /** Returns the answer to {@code /api/name} as JSON. */
+  /** Returns the response to {@code /api/name} as JSON. */
   String get(String name, Exchange request) throws Refusal {
     try {
       return switch (name) {
@@ -80,7 +76,7 @@ record Api(OwnNode node, OtherNodes others) {
     }
   }
 
-  /** Executes a request that changes something, and returns the answer as JSON. */
+  /** Executes a mutating request, and returns the response as JSON. */
   String post(String name, String body) throws Refusal {
     try {
       return switch (name) {
@@ -114,7 +110,7 @@ record Api(OwnNode node, OtherNodes others) {
     return new Refusal(404, "NOT_FOUND", "there is no /api/" + name);
   }
 
-  /** Returns everything in one answer, so that the page shows values of the same moment. */
+  /** Returns the whole overview in one response, so that the page shows values from the same point in time. */
   private String overview() {
     AdminGrpc.AdminBlockingStub admin = node.admin();
     DescribeNodeRequest question = DescribeNodeRequest.getDefaultInstance();
@@ -136,7 +132,7 @@ record Api(OwnNode node, OtherNodes others) {
         admin.listSubscriptions(question));
   }
 
-  /** Returns the answer of each member that is up, by its id; null for one that gives none. */
+  /** Returns the responses of all live members, keyed by ID, with null for a member that does not respond. */
   private <Q, A extends Message> String askAll(
       NodeDescription own, MethodDescriptor<Q, A> method, Q question, A ownAnswer) {
     Map<String, CompletableFuture<A>> answers = new TreeMap<>();
@@ -157,7 +153,7 @@ record Api(OwnNode node, OtherNodes others) {
     return json.toString();
   }
 
-  /** Returns who the person is, and which actions are allowed on some subjects. */
+  /** Returns the user's identity, and which actions are allowed on some subjects. */
   private String may(Exchange request) {
     Map<String, Object> answer = new TreeMap<>();
     for (Action action :
@@ -202,7 +198,7 @@ record Api(OwnNode node, OtherNodes others) {
     return Json.write(node.admin().listPositions(question.build()));
   }
 
-  /** Returns the policy that a subject follows, or null. */
+  /** Returns the retention policy that applies to a subject, or null. */
   private String retention(Exchange request) {
     Subject subject = Subject.accepted(request.parameter("subject"));
     return node
@@ -270,7 +266,7 @@ record Api(OwnNode node, OtherNodes others) {
                     .build()));
   }
 
-  /** Returns the message of a dead letter, in the form of a fetched one. */
+  /** Returns a dead letter's message in the same format as a fetched message. */
   private String deadLetter(Exchange request) throws Refusal {
     DeadLetter letter =
         node.admin()
@@ -298,12 +294,12 @@ record Api(OwnNode node, OtherNodes others) {
     };
   }
 
-  /** Returns any 32-bit number: the node itself decides which values are valid. */
+  /** Parses any 32-bit integer, and leaves range validation to the node. */
   private static int count(Exchange request, String name) throws Refusal {
     return (int) Math.max(Integer.MIN_VALUE, Math.min(Integer.MAX_VALUE, number(request, name, 0)));
   }
 
-  /** Returns a whole number from the query; {@code ifAbsent} if it is missing. */
+  /** Returns an integer query parameter, or {@code ifAbsent} if it is missing. */
   static long number(Exchange request, String name, long ifAbsent) throws Refusal {
     String text = request.parameter(name);
     try {
@@ -314,7 +310,7 @@ record Api(OwnNode node, OtherNodes others) {
     }
   }
 
-  /** Returns a message with the part of its body that a page can show, and its full length. */
+  /** Returns a message with its body truncated for display, and the full body length. */
   static String shown(MessageResponse message) {
     ByteString body = message.getBody();
     MessageResponse cut =

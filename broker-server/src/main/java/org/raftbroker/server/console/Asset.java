@@ -8,10 +8,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A file of the console's page. The tag changes with the content, so that a browser never shows an
- * outdated file.
- */
+/** A static file of the console. The ETag changes with the content, so that a browser never shows an outdated file. */
 record Asset(String contentType, ByteString content, String tag) {
   private static final Map<String, String> TYPE_BY_ENDING =
       Map.of(
@@ -20,11 +17,11 @@ record Asset(String contentType, ByteString content, String tag) {
           "css", "text/css; charset=utf-8",
           "svg", "image/svg+xml");
 
-  /** Reads a file that is on the class path beside this class; returns null if there is none. */
+  /** Reads a class path resource from this package; returns null if there is none. */
   static @Nullable Asset read(String name) {
     String type = TYPE_BY_ENDING.get(name.substring(name.lastIndexOf('.') + 1));
     if (type == null || !name.matches("[a-z]+\\.[a-z]+")) {
-      return null; // anyone can ask for any name, but only the page's files are public
+      return null; // only the console's assets are public, not arbitrary resources
     }
     try (InputStream file = Asset.class.getResourceAsStream(name)) {
       if (file == null) {

@@ -17,11 +17,7 @@ import org.raftbroker.server.http.Pages;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The page at {@code /console/} and its API at {@code /api/}. It has separate threads per client,
- * limits each kind of request, and closes each connection after its answer. However many people use
- * it, threads and connections remain for health checks and scrapes.
- */
+/** Serves the console at {@code /console/} and its API at {@code /api/}. It has separate threads per client, limits each kind of request, and closes each connection after its response. Regardless of the number of users, threads and connections remain available for health checks and scrapes. */
 public final class Console implements Pages, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Console.class);
 
@@ -30,10 +26,10 @@ public final class Console implements Pages, AutoCloseable {
   private static final String WATCH = API + "watch";
   private static final String LOGIN = API + "login";
 
-  /** Requests that may wait for a thread. A page sends only a few at the same time. */
+  /** Maximum number of requests waiting for a thread. A page sends only a few at the same time. */
   private static final int WAITING = 32;
 
-  /** Far more than a person types. Larger messages need a client. */
+  /** Far more than a user would type. Larger messages must be published with a client. */
   private static final int MAX_REQUEST_BYTES = 64 * 1024;
 
   /** Allows only this node's own files and the login: no inline scripts, no frames. */
@@ -61,7 +57,7 @@ public final class Console implements Pages, AutoCloseable {
     }
   }
 
-  /** Closes {@code node} with itself. The HTTP port cuts answers off at {@code responseTimeout}. */
+  /** Creates the console, which takes ownership of {@code node}. The HTTP port aborts responses after {@code responseTimeout}. */
   public Console(
       ConsoleConfig config,
       Address listen,
@@ -210,7 +206,7 @@ public final class Console implements Pages, AutoCloseable {
     prepare(exchange, asset.contentType());
     Headers headers = exchange.responseHeaders();
     headers.set("ETag", asset.tag());
-    headers.set("Cache-Control", "no-cache"); // cached, but checked each time with the tag
+    headers.set("Cache-Control", "no-cache"); // cached, but always revalidated by ETag
     boolean unchanged = asset.tag().equals(exchange.requestHeaders().getFirst("If-None-Match"));
     exchange.send(unchanged ? 304 : 200, asset.content().toByteArray());
   }
@@ -242,11 +238,11 @@ public final class Console implements Pages, AutoCloseable {
     headers.set("Cross-Origin-Resource-Policy", "same-origin");
     headers.set("Referrer-Policy", "no-referrer");
     headers.set("X-Content-Type-Options", "nosniff");
-    // A browser would keep six idle connections, which count towards the limit of the port.
+    // A browser would keep six idle connections, which count towards the port's connection limit.
     headers.set("Connection", "close");
   }
 
-  /** Ends all streams and answers no further requests. May be called repeatedly. */
+  /** Closes all streams and stops serving requests. Idempotent. */
   @Override
   public void close() {
     for (Pools pools : poolsByClient.values()) {

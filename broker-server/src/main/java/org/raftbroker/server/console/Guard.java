@@ -6,11 +6,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.server.http.Exchange;
 
-/**
- * Keeps pages of other sites away from the console: browsers send the site of the page, and the
- * host name under which it addresses this node. Tokens are checked by the gRPC port, as for any
- * client.
- */
+/** Protects the console against cross-site requests, using the origin and host name that browsers send. Tokens are checked by the gRPC port, as for any other client. */
 record Guard(Address listen, boolean isSecured) {
   private static final Set<String> OWN_SITE = Set.of("same-origin", "none");
 
@@ -21,16 +17,14 @@ record Guard(Address listen, boolean isSecured) {
       checkHost(Exchange.hostName(headers));
     }
     if (method.equals("POST") && !isJson(headers.getFirst("Content-Type"))) {
-      // Browsers let pages of other sites send forms and text without permission, but not JSON.
+      // Browsers allow cross-site form and text requests without a CORS preflight, but not JSON
+      // requests.
       throw new Refusal(
           415, "JSON_REQUIRED", "the body must be JSON, with Content-Type: application/json");
     }
   }
 
-  /**
-   * Refuses requests from pages of other sites. Browsers send the origin; other programs send none
-   * and are harmless here.
-   */
+  /** Rejects cross-site requests. Browsers send the origin; other programs send none and are harmless here. */
   private static void checkSite(Headers headers) throws Refusal {
     String site = headers.getFirst("Sec-Fetch-Site");
     String origin = headers.getFirst("Origin");
@@ -53,10 +47,7 @@ record Guard(Address listen, boolean isSecured) {
         && origin.substring(authority + 3).equalsIgnoreCase(headers.getFirst("Host"));
   }
 
-  /**
-   * Refuses unknown host names. An attacker can let a name point to this machine (DNS rebinding):
-   * the browser then treats the attacker's page as the same site, but sends that name as the host.
-   */
+  /** Rejects unknown host names. An attacker can point a name at this machine (DNS rebinding): the browser then treats the attacker's page as the same site, but sends that name as the host. */
   private void checkHost(String name) throws Refusal {
     if (!Address.isLoopback(name) && !name.equalsIgnoreCase(listen.host())) {
       throw new Refusal(

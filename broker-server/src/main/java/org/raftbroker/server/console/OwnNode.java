@@ -24,15 +24,12 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.tls.NodeCredentials;
 
-/**
- * This node's gRPC port, as its own console calls it. The console has no more rights than any other
- * client. Connects on first use. Calls block, so do not use it on an event loop.
- */
+/** The console's client for this node's gRPC port. The console has no more privileges than any other client. Connects on first use. Calls block, so do not use it on an event loop. */
 public final class OwnNode implements AutoCloseable {
-  /** Shorter than the page waits. A read either succeeds quickly or not at all. */
+  /** Shorter than the page's own timeout. A read either succeeds quickly or not at all. */
   private static final Duration READ_PATIENCE = Duration.ofMillis(2500);
 
-  /** Longer than a change waits for a majority, so that the page gets the node's reason. */
+  /** Longer than a write waits for a quorum, so that the page receives the node's error. */
   private static final Duration CHANGE_PATIENCE = Duration.ofSeconds(15);
 
   private static final Metadata.Key<String> AUTHORIZATION =
@@ -56,16 +53,14 @@ public final class OwnNode implements AutoCloseable {
     this.authorization = authorization;
   }
 
-  /** Returns the same connection, for calls with the token of a person's request. */
+  /** Returns a view of this connection that makes calls with the requesting user's token. */
   OwnNode as(Exchange request) {
     return new OwnNode(
         channel,
         Objects.requireNonNullElse(request.requestHeaders().getFirst("Authorization"), ""));
   }
 
-  /**
-   * Returns the person's token. Even an empty one is sent: it counts before a node's certificate.
-   */
+  /** Returns the user's token. Even an empty token is sent, because it takes precedence over the node's certificate. */
   CallCredentials person() {
     return new CallCredentials() {
       @Override
@@ -110,7 +105,7 @@ public final class OwnNode implements AutoCloseable {
         request);
   }
 
-  /** Returns the node's error as the page shows it. */
+  /** Converts the node's error for display in the console. */
   static Refusal refusal(Throwable failure) {
     Status status = Status.fromThrowable(failure);
     String reason = reason(failure, status.getCode());
@@ -122,7 +117,7 @@ public final class OwnNode implements AutoCloseable {
     if (said != null && !reason.equals(status.getCode().name())) {
       return said;
     }
-    // gRPC itself has ended the call, and its text does not help people.
+    // The error comes from gRPC itself, whose description is not helpful to users.
     return switch (status.getCode()) {
       case UNAVAILABLE ->
           "the node's gRPC port does not answer: it is starting or stopping; see /readyz";

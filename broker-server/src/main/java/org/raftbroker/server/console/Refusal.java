@@ -1,6 +1,6 @@
 package org.raftbroker.server.console;
 
-/** An error answer of the console: an HTTP status and what the page shows. */
+/** A console error response: an HTTP status and the message to display. */
 final class Refusal extends Exception {
   private static final long serialVersionUID = 1;
 
@@ -32,6 +32,6 @@ final class Refusal extends Exception {
     return Json.write(new Shown(reason, message));
   }
 
-  /** Written in this order. */
+  /** The fields are serialized in this order. */
   private record Shown(String reason, String message) {}
 }

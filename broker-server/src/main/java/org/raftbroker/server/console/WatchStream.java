@@ -13,18 +13,14 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.server.http.Exchange;
 
-/**
- * A subscription as server-sent events: a {@code message} event for each message, and a final
- * {@code end} event with a reason. If a page reads slowly, the stream reads no further messages
- * from the node, and other pages are not affected. It uses one thread until it ends.
- */
+/** Streams a subscription as server-sent events: a {@code message} event for each message, and a final {@code end} event with a reason. If a page reads slowly, the stream reads no further messages from the node, and other pages are not affected. It uses one thread until it ends. */
 final class WatchStream {
   static final String CONTENT_TYPE = "text/event-stream; charset=utf-8";
 
-  /** The reason when the stream's lifetime is over. The page then resumes from the next id. */
+  /** The reason sent when the stream reaches its maximum lifetime. The page then resumes from the next ID. */
   static final String TIME_OVER = "TIME_OVER";
 
-  /** How often something is sent. A page that is gone is detected when the next event is sent. */
+  /** The heartbeat interval. A disconnected page is detected when the next event is sent. */
   private static final Duration HEARTBEAT = Duration.ofSeconds(1);
 
   private final BlockingClientCall<SubscribeRequest, MessageResponse> subscription;
@@ -36,7 +32,7 @@ final class WatchStream {
             SubscribeRequest.newBuilder().setSubject(subject).setFromId(fromId).build(), lifetime);
   }
 
-  /** Writes events until the subscription ends or the page is gone. */
+  /** Writes events until the subscription ends or the page disconnects. */
   void writeTo(Exchange page) throws IOException {
     try {
       page.write(": watching\n\n".getBytes(StandardCharsets.UTF_8));

@@ -23,7 +23,7 @@ import org.raftbroker.server.peer.PeerConnections;
 
 /** Administration of keys, permissions and tenants. Runs on event loops and never blocks. */
 public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
-  /** How long a change waits for a node that does not answer. */
+  /** How long a change waits for a node that does not respond. */
   private static final long PATIENCE_SECONDS = 2;
 
   ServiceBinding bindTo(ServiceBinding admin) {
@@ -45,7 +45,7 @@ public record AccessAdmin(CurrentPolicy policy, PeerConnections peers) {
     return policy.change(request).thenCompose(this::awaitPeers);
   }
 
-  /** Waits until the other nodes apply a change, so that a new key works everywhere at once. */
+  /** Waits until the other nodes apply a change, so that a new key is immediately valid on all nodes. */
   private CompletableFuture<ChangeAccessResponse> awaitPeers(long version) {
     Set<String> behind = new ConcurrentSkipListSet<>(peers.peers());
     CompletableFuture<?>[] answers =

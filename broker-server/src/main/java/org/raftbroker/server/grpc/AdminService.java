@@ -59,7 +59,7 @@ public record AdminService(
 
   private static final int DEFAULT_SUBSCRIPTIONS = 50;
 
-  /** Facts that do not change while the node runs. */
+  /** Node information that does not change while the node runs. */
   public record Build(String cluster, String version, Instant startedAt) {}
 
   ServerServiceDefinition definition(

@@ -24,7 +24,7 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.tls.PeerIdentity;
 
-/** Starts a call only after its caller is known. Runs on event loops and never blocks. */
+/** Starts a call only after its caller has been authenticated. Runs on event loops and never blocks. */
 record Authentication(
     Access access,
     ClientCertificates certificates,
@@ -41,7 +41,7 @@ record Authentication(
   /** The longest text form of an IPv6 address. */
   private static final int MAX_ADDRESS_LENGTH = 45;
 
-  /** Returns the caller, while a handler starts its call. */
+  /** Returns the current caller. Valid only while a handler is starting its call. */
   static Caller caller() {
     return Objects.requireNonNull(CALLER.get(), "the service is not behind authentication");
   }
@@ -66,7 +66,7 @@ record Authentication(
     return waiting;
   }
 
-  /** Returns the same check, which also admits a proxy that calls for itself. */
+  /** Returns a variant of this interceptor that also admits a proxy calling on its own behalf. */
   ServerInterceptor orProxy() {
     return new ServerInterceptor() {
       @Override
@@ -90,7 +90,7 @@ record Authentication(
     }
     try {
       PeerIdentity direct = ClientCertificates.ofConnection(call);
-      // A proxy is checked only when it connects, like a node's calls to another.
+      // A proxy's certificate is checked only when it connects, as for calls between nodes.
       if (direct != null && direct.kind() != PeerIdentity.Kind.PROXY && access.hasExpired(direct)) {
         // Only a new handshake can present a renewed certificate.
         connections.close(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
@@ -154,10 +154,7 @@ record Authentication(
         : "";
   }
 
-  /**
-   * Keeps a call's events until its handler has started. They are few: no message is requested yet.
-   * Only touched on its event loop.
-   */
+  /** Buffers a call's events until its handler has started. There are few events, because no message has been requested yet. Confined to its event loop. */
   private static final class Waiting<Q> extends ServerCall.Listener<Q> {
     private final Queue<Consumer<ServerCall.Listener<Q>>> events = new ArrayDeque<>();
     private @Nullable Runnable start;

@@ -19,7 +19,7 @@ import org.raftbroker.proto.admin.RecordBackupResponse;
 import org.raftbroker.raft.BackupSource;
 import org.raftbroker.server.cluster.MapEditor;
 
-/** The calls of backups. Runs on event loops and never blocks. */
+/** Handles the backup RPCs. Runs on event loops and never blocks. */
 public record BackupAdmin(BackupSource source, MapEditor editor, InstantSource clock) {
   ServiceBinding bindTo(ServiceBinding admin) {
     return admin

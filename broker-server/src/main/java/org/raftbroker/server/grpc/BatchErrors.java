@@ -5,16 +5,12 @@ import java.util.Map;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * Converts the errors of one request's elements. An error is far larger than the element that
- * causes it, so only the first ones have details, and the others share one status per reason. Not
- * thread-safe.
- */
+/** Converts the errors of one request's elements. An error is far larger than the element that causes it, so only the first errors have details, and the others share one status per reason. Not thread-safe. */
 final class BatchErrors {
-  /** The client libraries send no larger frames, so they always get details. */
+  /** The client libraries never send larger frames, so they always get details. */
   static final int MAX_DETAILED = 1000;
 
-  /** An estimate for an error with its text and details. */
+  /** Estimated size of an error, including its message and details. */
   private static final long ERROR_BYTES = 1024;
 
   private final Map<Reason, ErrorStatus> brief = new HashMap<>();

@@ -174,7 +174,7 @@ public final class BrokerService {
     PublishFrame frame = frame(caller, request.getMessagesList());
     CompletableFuture<List<PublishFrame>> answered = new CompletableFuture<>();
     frame.publish(() -> answered.complete(List.of(frame)));
-    // Not on the apply thread, which all clients wait for.
+    // Keep this work off the apply thread, on which all clients depend.
     return answered.thenApplyAsync(
         frames -> PublishResults.encode(frames, "", observer, BrokerGrpc.getPublishBatchMethod()),
         loops.executorFor(caller.client()));

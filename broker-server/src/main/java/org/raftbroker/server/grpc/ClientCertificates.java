@@ -22,17 +22,14 @@ import org.raftbroker.tls.Pem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Finds out whose certificate a call has: that of its connection, or that of a trusted proxy's
- * client.
- */
+/** Determines a call's client certificate, which comes from its connection or is forwarded by a trusted proxy. */
 final class ClientCertificates extends ServerTransportFilter {
   private static final Logger log = LoggerFactory.getLogger(ClientCertificates.class);
 
   private static final Attributes.Key<PeerIdentity> HOLDER =
       Attributes.Key.create("raftbroker-holder");
 
-  /** The certificate of a proxy's client: PEM, encoded as in a URL. */
+  /** The header that carries the certificate of a proxy's client, as URL-encoded PEM. */
   private static final Metadata.Key<String> FORWARDED =
       Metadata.Key.of("raftbroker-client-certificate", Metadata.ASCII_STRING_MARSHALLER);
 
@@ -79,7 +76,7 @@ final class ClientCertificates extends ServerTransportFilter {
     return call.getAttributes().get(HOLDER);
   }
 
-  /** Returns null if the call has no certificate; throws the refusal of a forwarded one. */
+  /** Returns the call's certificate identity, or null if there is none. Throws if a forwarded certificate is invalid. */
   @Nullable PeerIdentity of(ServerCall<?, ?> call, Metadata headers) {
     PeerIdentity direct = ofConnection(call);
     if (certificates == null || direct == null || direct.kind() != PeerIdentity.Kind.PROXY) {

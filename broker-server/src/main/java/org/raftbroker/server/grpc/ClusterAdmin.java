@@ -32,7 +32,7 @@ public record ClusterAdmin(CurrentMap current, MapEditor editor) {
         .audited(AdminGrpc.getChangeClusterMethod(), requiring(Action.ADMINISTER, this::change));
   }
 
-  /** Returns why a member that has no replica has none. */
+  /** Explains why a member has no replicas. */
   String noReplicaReason(String memberId) {
     return current.isKnown()
         ? EmptyMember.reason(current.map(), memberId)

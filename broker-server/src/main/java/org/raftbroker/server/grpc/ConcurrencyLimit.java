@@ -10,10 +10,10 @@ import java.util.Set;
 /**
  * Limits the work that each client has in progress for one method, weighted by its memory. Further
  * calls wait here in arrival order, still encoded, instead of in the queues that all clients share.
- * Any thread.
+ * Thread-safe.
  */
 final class ConcurrencyLimit {
-  /** A client starts no further work while it has this much in progress. */
+  /** Maximum bytes in progress per client. Further calls wait. */
   static final long MAX_BYTES = 8 << 20;
 
   private final long callBytes;
@@ -49,7 +49,7 @@ final class ConcurrencyLimit {
       this.onGranted = onGranted;
     }
 
-    /** Returns whether the call may run now. If not, {@code onGranted} follows on any thread. */
+    /** Returns whether the call may run now. If not, {@code onGranted} is called later, on any thread. */
     boolean acquire() {
       synchronized (ConcurrencyLimit.this) {
         Account account = accounts.computeIfAbsent(client, key -> new Account());
@@ -67,7 +67,7 @@ final class ConcurrencyLimit {
       account.bytes += bytes;
     }
 
-    /** Returns the permit or stops waiting for it. Idempotent. */
+    /** Releases the permit or stops waiting for it. Idempotent. */
     void release() {
       List<Permit> granted = new ArrayList<>();
       synchronized (ConcurrencyLimit.this) {

@@ -34,11 +34,9 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.time.SystemScheduler;
 
-/** The calls of workers. Runs on event loops and never blocks. */
+/** Handles the worker RPCs. Runs on event loops and never blocks. */
 final class ConsumeCalls {
-  /**
-   * Batches share a frame up to this size, so that a frame with a large message has nothing else.
-   */
+  /** Batches share a frame up to this size, so that a large message is sent in its own frame. */
   private static final int MAX_FRAME_BYTES = 256 * 1024;
 
   private final Groups groups;
@@ -94,7 +92,7 @@ final class ConsumeCalls {
             loops.executorFor(caller.client()));
   }
 
-  /** Encodes the results of settlements, and reports their errors. On an event loop. */
+  /** Encodes settlement results and reports their errors. Must be called on an event loop. */
   private List<SettleResult> encode(List<Relay.Result> results, String method) {
     BatchErrors errors = new BatchErrors();
     List<SettleResult> encoded = new ArrayList<>(results.size());
@@ -116,16 +114,13 @@ final class ConsumeCalls {
     return encoded;
   }
 
-  /**
-   * Ends every stream with {@code reason}, and every new one at once. Workers keep their leases if
-   * they return in time. Any thread.
-   */
+  /** Closes every open stream with {@code reason}, and rejects new streams. Workers keep their leases if they reconnect in time. Thread-safe. */
   void endAll(BrokerException reason) {
     ended = reason;
     open.forEach(call -> call.loop.execute(() -> call.end(reason)));
   }
 
-  /** The stream of one worker. Only touched on its event loop. */
+  /** The stream of one worker. Confined to its event loop. */
   private final class Call<Q> extends ServerCall.Listener<Request<Q>> implements Relay.Client {
     private final ServerCall<Request<Q>, Encoded> call;
     private final Function<Q, ConsumeRequest> asConsumeRequest;
@@ -153,7 +148,8 @@ final class ConsumeCalls {
 
     Call<Q> start() {
       open.add(this);
-      // Read after it was added: either endAll sees it there, or this sees the end.
+      // Read after registering the call: either endAll sees the call, or this read sees the
+      // shutdown.
       BrokerException refusal = ended;
       if (refusal == null) {
         call.setOnReadyThreshold(StreamOutbound.MAX_UNSENT_BYTES);
@@ -222,7 +218,7 @@ final class ConsumeCalls {
 
     private void pass(ConsumeRequest request, List<Settlement> settlements) {
       Relay started = Objects.requireNonNull(relay);
-      // First, so that the slots that the settlements free stay empty.
+      // Drain first, so that the slots freed by these settlements are not refilled.
       if (request.getDrain()) {
         started.drain();
       }
@@ -237,7 +233,7 @@ final class ConsumeCalls {
       readOn();
     }
 
-    /** Counts the leases that the worker has stated, and its settlements in flight. */
+    /** Counts the leases that the worker has reported, and its settlements in flight. */
     private void countRetained() {
       meter.spanShards(groups.shardCount());
       meter.setRetained(firstFrameBytes + (relay == null ? 0 : relay.unansweredBytes()));
@@ -294,7 +290,8 @@ final class ConsumeCalls {
       }
       send(frame);
       countRetained();
-      // Not at once: gRPC would deliver the next request while the relay is still at this frame.
+      // Deferred, because gRPC would deliver the next request while the relay is still processing
+      // this frame.
       if (!isReading && streamsRequests) {
         loop.execute(this::readOn);
       }

@@ -7,10 +7,7 @@ import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.proto.admin.ListDeadLettersRequest;
 import org.raftbroker.proto.admin.SubjectId;
 
-/**
- * The dead letters that a list asks for. They are sorted by subject, so only those with the
- * pattern's prefix need to be read.
- *
+/**  The filter of a list request. Dead letters are sorted by subject, so only those with the pattern's prefix need to be read.
  * @param reason in lower case
  */
 record DeadLetterFilter(SubjectPattern subjects, String reason) {
@@ -31,7 +28,7 @@ record DeadLetterFilter(SubjectPattern subjects, String reason) {
         && letter.getReason().toLowerCase(Locale.ROOT).contains(reason);
   }
 
-  /** Returns a place before all matches. */
+  /** Returns a position before all matches. */
   SubjectId start() {
     return SubjectId.newBuilder().setSubject(subjects.prefix()).build();
   }

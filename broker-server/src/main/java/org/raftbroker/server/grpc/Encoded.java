@@ -29,7 +29,7 @@ final class Encoded extends InputStream implements KnownLength, Drainable {
   private final List<byte[]> pieces = new ArrayList<>(1);
   private int size;
 
-  /** Returns a response in one piece. The bytes are shared and must not change afterwards. */
+  /** Wraps a fully encoded response. The bytes are shared and must not change afterwards. */
   static Encoded of(byte[] bytes) {
     Encoded encoded = new Encoded();
     encoded.add(bytes);

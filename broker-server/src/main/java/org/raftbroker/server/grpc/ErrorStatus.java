@@ -17,14 +17,11 @@ import org.raftbroker.message.Reason;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * A failure as clients see it. Only this class maps refusals to gRPC codes and details. The reason
- * is the name of a {@link Reason}; empty if there is none.
- */
+/** The client-facing form of an error. Only this class maps rejections to gRPC codes and details. The reason is the name of a {@link Reason}; empty if there is none. */
 record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
   static final String DOMAIN = "raftbroker";
 
-  /** Metadata key for the invalid request field, for reasons that fit several. */
+  /** Metadata key for the invalid request field, for reasons that can apply to several fields. */
   static final String FIELD = "field";
 
   private static final Metadata.Key<com.google.rpc.Status> DETAILS =
@@ -34,7 +31,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
 
   private static final Logger log = LoggerFactory.getLogger(ErrorStatus.class);
 
-  /** Converts the failure of a future. Null is a defect: there was no value, either. */
+  /** Converts a future's failure. Null indicates a bug, because the future had no value either. */
   static ErrorStatus of(@Nullable Throwable failure) {
     Throwable cause =
         failure instanceof CompletionException && failure.getCause() != null
@@ -43,7 +40,7 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
     if (cause instanceof BrokerException refusal) {
       return of(refusal, code(refusal.reason()));
     }
-    // A defect of the broker. It is logged only here.
+    // An internal error. This is the only place where it is logged.
     log.atError()
         .setCause(cause != null ? cause : new IllegalStateException("no value, no failure"))
         .log("request failed unexpectedly");
@@ -198,12 +195,12 @@ record ErrorStatus(Code code, String reason, com.google.rpc.Status proto) {
     };
   }
 
-  /** Returns how long a client should wait before it retries; 0 if a retry is useless. */
+  /** Returns how long a client should wait before it retries; 0 if the error is not retryable. */
   private static int retryMillis(Reason reason) {
     return switch (reason) {
       case TOO_MANY_PENDING, CONFLICT -> 100; // a few group commits
-      case NO_QUORUM, TIMED_OUT -> 500; // about the time of an election
-      case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may serve it at once
+      case NO_QUORUM, TIMED_OUT -> 500; // about the duration of an election
+      case SHUTTING_DOWN, REPLICA_UNAVAILABLE -> 1000; // another node may serve it immediately
       case SLOW_CONSUMER, ARCHIVE_UNAVAILABLE, ACCESS_UNAVAILABLE -> 1000;
       case ARCHIVE_NOT_OPEN, ARCHIVE_BACKLOG_FULL -> 5000; // needs a database to recover
       case DISK_FULL -> 2000; // needs a purge, or messages to expire

@@ -71,7 +71,7 @@ record GroupAdmin(Groups groups) {
   /** Returns a group if the caller has a permission on all its subjects; otherwise throws. */
   static Group permitted(Caller caller, Action action, Group group) {
     if (!isVisible(caller, group.subjects())) {
-      // The usual refusal would name subjects that the caller must not know.
+      // The usual error would reveal subject names that the caller must not see.
       throw new BrokerException(
           Reason.NOT_PERMITTED,
           "%s has no permission on the subjects of group \"%s\"; an administrator can give \"%s\" with \"brokerctl permissions grant\""
@@ -127,7 +127,7 @@ record GroupAdmin(Groups groups) {
         ListGroupsResponse.newBuilder());
   }
 
-  /** Fills a page. It does not end at a hidden group, because the token would reveal its name. */
+  /** Fills a page. A page never ends at a hidden group, because the page token would reveal its name. */
   private CompletableFuture<ListGroupsResponse> list(
       Caller caller, String afterName, int pageSize, ListGroupsResponse.Builder page) {
     return groups
@@ -215,9 +215,7 @@ record GroupAdmin(Groups groups) {
             });
   }
 
-  /**
-   * Reasons often quote the message, and workers have addresses: seeing the subjects is not enough.
-   */
+  /** Requires more than visibility of the subjects, because failure reasons often quote the message, and worker descriptions include addresses. */
   private CompletableFuture<Group> inspected(Caller caller, String name) {
     return groups
         .get(name)
@@ -235,7 +233,7 @@ record GroupAdmin(Groups groups) {
       Caller caller, ListPositionsRequest request) {
     Subject subject = new Subject(request.getSubject());
     if (!isVisible(caller, List.of(subject.name()))) {
-      caller.require(Action.FETCH, subject); // refuses, and names a permission that would do
+      caller.require(Action.FETCH, subject); // throws, naming a sufficient permission
     }
     return groups
         .positions(subject, group -> isVisible(caller, group.subjects()))

@@ -30,29 +30,22 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.tls.NodeCertificates;
 
-/**
- * The node's gRPC port. It serves the public service, administration, other nodes, health and
- * reflection, and sets the limits that gRPC leaves open by default.
- */
+/** The node's gRPC port. It serves the public service, administration, other nodes, health and reflection, and sets the limits that gRPC leaves unbounded by default. */
 public final class GrpcServer {
   /**
    * Twice Envoy's limit, because much larger headers close the connection that its clients share.
    */
   static final int MAX_METADATA_BYTES = 16 * 1024;
 
-  /** An idle connection is pinged after this time, and closed if it does not answer in time. */
+  /** An idle connection is pinged after this time, and closed if it does not respond in time. */
   private static final long KEEP_ALIVE_SECONDS = 30;
 
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 10;
 
-  /**
-   * Clients may ping every 3 s, with or without calls, as Envoy does to notice a frozen node. Those
-   * that keep pinging more often are disconnected. Network delays can shorten the time between two
-   * pings, so a third is tolerated.
-   */
+  /** Clients may ping every 3 s, with or without calls, as Envoy does to notice a frozen node. Clients that keep pinging more often are disconnected. Network delays can shorten the time between two pings, so the limit allows a margin of one third. */
   private static final long MIN_CLIENT_PING_SECONDS = 2;
 
-  /** How long the calls of a connection may still take after its {@code maxConnectionAge}. */
+  /** The grace period for a connection's calls after it reaches {@code maxConnectionAge}. */
   private static final long CONNECTION_AGE_GRACE_SECONDS = 60;
 
   private final BrokerService broker;
@@ -108,7 +101,7 @@ public final class GrpcServer {
             .addTransportFilter(StreamLimit.counting())
             .decompressorRegistry(RequestMarshaller.DEFERRED_GZIP);
     budget.watch(builder, limits.maxResetsPerWindow());
-    builder.addTransportFilter(ofClients); // after the budget's, to which it reports
+    builder.addTransportFilter(ofClients); // after the budget's filter, to which it reports
     if (certificates != null) {
       builder.sslContext(PortTls.grpc(certificates));
     }
@@ -142,11 +135,7 @@ public final class GrpcServer {
     health.setStatus(BrokerGrpc.SERVICE_NAME, status);
   }
 
-  /**
-   * Reports the node as not healthy and refuses new connections and calls. Publish streams end with
-   * SHUTTING_DOWN after their messages are answered, workers' streams at once. Other running calls
-   * continue; {@link #close} waits for them.
-   */
+  /** Reports the node as unhealthy and rejects new connections and calls. Publish streams end with SHUTTING_DOWN once their in-flight messages have responses, and worker streams end immediately. Other running calls continue; {@link #close} waits for them. */
   public void drain() {
     health.enterTerminalState();
     server.shutdown();
@@ -155,7 +144,7 @@ public final class GrpcServer {
             Reason.SHUTTING_DOWN, "this node is stopping; resume at another node of the cluster"));
   }
 
-  /** Drains, and cancels calls that take longer than {@code bound}. Returns whether none did. */
+  /** Drains, and cancels calls that take longer than {@code bound}. Returns whether all calls finished in time. */
   public boolean close(Duration bound) throws InterruptedException {
     drain();
     boolean ended = server.awaitTermination(bound.toNanos(), TimeUnit.NANOSECONDS);
@@ -180,7 +169,7 @@ public final class GrpcServer {
     }
   }
 
-  @SuppressWarnings("deprecation") // v1alpha: the only reflection that older tools know
+  @SuppressWarnings("deprecation") // older tools support only v1alpha reflection
   private static BindableService reflectionForOlderTools() {
     return ProtoReflectionService.newInstance();
   }

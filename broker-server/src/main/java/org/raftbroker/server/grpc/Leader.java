@@ -6,13 +6,9 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.server.membership.Member;
 import org.raftbroker.server.membership.Membership;
 
-/** Finds the node at which clients publish without a hop between nodes. Any thread. */
+/** Provides the leader hint, which lets clients publish without a forwarding hop. Thread-safe. */
 record Leader(Shards shards, Membership membership) {
-  /**
-   * Returns where the one member listens that leads all shards; empty if that is this node, if
-   * several lead, or if it is not known. Clients of a cluster with several leaders stay where they
-   * are: their next message may be for any of them.
-   */
+  /** Returns the address of the member that leads all shards. Returns an empty string if that member is this node, if there are several leaders, or if the leader is unknown. With several leaders, clients are not redirected, because their next message may be for any leader. */
   String address() {
     String id = memberId();
     Member leader = id == null || id.equals(membership.self().id()) ? null : membership.member(id);

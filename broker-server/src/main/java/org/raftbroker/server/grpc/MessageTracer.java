@@ -7,9 +7,9 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.storage.Outcome;
 
-/** Traces messages whose headers ask for it. Called on any thread, so it must not block. */
+/** Traces messages whose headers request tracing. Called on any thread, so it must not block. */
 public interface MessageTracer {
-  /** Traces no message. */
+  /** A no-op tracer. */
   MessageTracer NONE = new MessageTracer() {};
 
   /**
@@ -25,10 +25,10 @@ public interface MessageTracer {
     return false;
   }
 
-  /** The messages were committed and applied; without an outcome, they have failed. */
+  /** Called when the messages have been committed and applied, or with a null outcome if they failed. */
   default void onAnswered(
       Publish publish, @Nullable Outcome outcome, @Nullable Throwable failure) {}
 
-  /** A message was handed to the transport of a subscription. */
+  /** Called when a message is handed to the transport of a subscription. */
   default void onDelivered(StoredMessage message, Outbound to) {}
 }

@@ -7,16 +7,16 @@ import java.util.Objects;
 
 /**
  * Limits the broadcasts that wait for response memory. Many subscriptions share one frame, so each
- * frame counts once per client. Any thread.
+ * frame counts once per client. Thread-safe.
  */
 final class PendingBroadcasts {
-  /** The last frame may exceed it. */
+  /** A soft limit, which the last frame may exceed. */
   private static final int MAX_BYTES_PER_CLIENT = 512 << 10;
 
-  /** Limits the number of small frames too. */
+  /** The minimum charge per frame, which also limits the number of small frames. */
   private static final int MIN_FRAME_BYTES = 4 << 10;
 
-  // Guarded by this. How many subscriptions wait with each frame.
+  // Guarded by this. The number of subscriptions waiting to send each frame.
   private final Map<String, IdentityHashMap<byte[], Integer>> byClient = new HashMap<>();
 
   /** Returns whether the frame may wait. If so, the caller must {@link #release} it. */

@@ -46,7 +46,7 @@ final class PublishFrame {
    * result; the other messages are published.
    *
    * @throws BrokerException {@link Reason#BATCH_INVALID} or {@link Reason#QUOTA_EXCEEDED} if the
-   *     whole frame is refused
+   *     whole frame is rejected
    */
   static PublishFrame of(
       List<PublishRequest> requests,
@@ -65,7 +65,7 @@ final class PublishFrame {
     PublishFrame frame = new PublishFrame(requests.size(), tracer);
     @Nullable NewMessage[] valid = new @Nullable NewMessage[requests.size()];
     Shard[] shardOfValid = new Shard[requests.size()];
-    // One for the whole frame, so that all messages of a subject stay in the same part.
+    // Use one layout for the whole frame, so that all messages of a subject stay in the same part.
     Layout layout = shards.layout();
     List<? extends Shard> all = shards.all();
     for (int i = 0; i < valid.length; i++) {
@@ -78,7 +78,8 @@ final class PublishFrame {
         frame.errors[i] = frame.rejected.add(refusal);
         continue;
       }
-      // Refuses the whole frame: later messages would overtake a single one that must be repeated.
+      // Reject the whole frame, because later messages would overtake a single message that must be
+      // retried.
       quotas.requireRate(message.subject());
       valid[i] = message;
       frame.bodyBytes += message.body().size();
@@ -93,13 +94,13 @@ final class PublishFrame {
     }
     frame.split(requests, valid, shardOfValid, quotas, layout.count());
     if (frame.rejected.count() > 0 || frame.parts.size() > 1) {
-      // Bodies refer to the received bytes, of which each shard counts only its own part.
+      // The bodies alias the whole receive buffer, but each shard accounts only for its own part.
       frame.parts.forEach(part -> part.messages.replaceAll(NewMessage::withCopiedBody));
     }
     return frame;
   }
 
-  /** Returns whether the effort of decoding and validating the frame was largely in vain. */
+  /** Returns whether the effort of decoding and validating the frame was largely wasted. */
   boolean hasManyErrors() {
     return parts.isEmpty() || rejected.count() > BatchErrors.MAX_DETAILED;
   }
@@ -142,11 +143,7 @@ final class PublishFrame {
     }
   }
 
-  /**
-   * Hands the messages to their shards. To keep the order of messages, a stream publishes its
-   * frames one after the other on its event loop. {@code onAnswered} is called once when all
-   * messages are answered: on any thread, possibly before this method returns.
-   */
+  /** Submits the messages to their shards. To preserve message order, a stream publishes its frames sequentially on its event loop. {@code onAnswered} is called once when all messages have results, on any thread, possibly before this method returns. */
   void publish(Runnable onAnswered) {
     if (parts.isEmpty()) {
       onAnswered.run();
@@ -163,7 +160,7 @@ final class PublishFrame {
               ? new MessageTracer.Publish(
                   part.shard.number(), part.messages, arrivedNanos, System.nanoTime())
               : null;
-      // The callback does not throw, so the future that whenComplete returns is of no interest.
+      // The callback does not throw, so the future that whenComplete returns can be ignored.
       var unused =
           future.whenComplete(
               (outcome, failure) -> {
@@ -183,7 +180,7 @@ final class PublishFrame {
     return unansweredParts.get() == 0;
   }
 
-  /** Puts the shards' answers into request order. Call it once, before reading the results. */
+  /** Puts the shards' results into request order. Call it once, before reading the results. */
   void join() {
     for (Part part : parts) {
       part.join(ids, errors);
@@ -194,12 +191,12 @@ final class PublishFrame {
     return ids.length;
   }
 
-  /** Returns the id of a message; 0 if it was refused. */
+  /** Returns the ID of a message; 0 if it was rejected. */
   long id(int position) {
     return ids[position];
   }
 
-  /** Returns why a message was refused; null if it was published. */
+  /** Returns why a message was rejected; null if it was published. */
   @Nullable ErrorStatus error(int position) {
     return errors[position];
   }

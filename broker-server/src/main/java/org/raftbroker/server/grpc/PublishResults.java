@@ -5,14 +5,11 @@ import java.util.List;
 import org.raftbroker.proto.PublishResult;
 import org.raftbroker.proto.PublishStreamResponse;
 
-/**
- * Encodes {@code PublishStreamResponse}, and {@code PublishBatchResponse}, which is the same
- * without a leader.
- */
+/** Encodes {@code PublishStreamResponse}, and {@code PublishBatchResponse}, which is the same without the leader hint. */
 final class PublishResults {
   private PublishResults() {}
 
-  /** Encodes the results in order and reports them. An empty {@code leader} is left out. */
+  /** Encodes the results in order and reports them. An empty {@code leader} is omitted. */
   static Encoded encode(
       List<PublishFrame> frames,
       String leader,

@@ -23,20 +23,15 @@ import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 
-/**
- * The publish streams of this node. The frames of a stream are published as they arrive and
- * answered in the same order; one response answers all frames that are ready. The number of
- * unanswered messages is limited: at the limit the stream is not read, so the client's flow control
- * slows the client down. Answers that the client does not read count as unanswered.
- */
+/** Handles this node's publish streams. A stream's frames are published as they arrive and acknowledged in the same order; one response covers all completed frames. When the limit on in-flight messages is reached, the node stops reading the stream, so flow control applies backpressure. Messages whose responses the client has not read still count as in flight. */
 final class PublishStreams implements ServerCallHandler<Request<PublishStreamRequest>, Encoded> {
-  /** Most results in one response, some tens of kilobytes; a single larger frame may exceed it. */
+  /** Maximum number of results per response (tens of kilobytes); a single larger frame may exceed it. */
   private static final int MAX_RESULTS = 4096;
 
-  /** An estimate for the result of one message, which may be an error with its text. */
+  /** Estimated size of one message's result, which may be an error with a description. */
   private static final long RESULT_BYTES = 512;
 
-  /** What a frame keeps per message until its response is sent. */
+  /** The memory that a frame retains per message until its response is sent. */
   private static final long SLOT_BYTES = 24;
 
   private final BiFunction<Caller, List<PublishRequest>, PublishFrame> frames;
@@ -74,13 +69,13 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     return stream;
   }
 
-  /** Ends every open stream as soon as its messages are answered, and every new one at once. */
+  /** Closes every open stream once its in-flight messages have responses, and rejects new streams. */
   void endAll(BrokerException reason) {
     ended = reason;
     open.forEach(stream -> stream.end(reason));
   }
 
-  /** One stream. Only touched on its event loop, unless stated otherwise. */
+  /** One stream. Confined to its event loop, unless stated otherwise. */
   private final class Call extends ServerCall.Listener<Request<PublishStreamRequest>> {
     private final ServerCall<Request<PublishStreamRequest>, Encoded> call;
     private final Caller caller = Authentication.caller();
@@ -88,7 +83,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     private final MeteredCall meter = MeteredCall.current();
     private final Executor turns = loops.executorFor(meter.client());
 
-    /** Set by the thread that answers a frame, so that many frames need one task on the loop. */
+    /** Set by the thread that completes a frame, so that one event loop task can handle many frames. */
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
     private final Queue<PublishFrame> unanswered = new ArrayDeque<>();
@@ -106,13 +101,13 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     void start() {
-      unwatch = caller.watch(() -> {}, this::end); // each message has its own check
+      unwatch = caller.watch(() -> {}, this::end); // permissions are checked per message
 
       call.sendHeaders(new Metadata());
       readOn();
     }
 
-    /** Stops reading, answers what was read, then closes with {@code reason}. Any thread. */
+    /** Stops reading, responds to the frames already read, then closes with {@code reason}. Thread-safe. */
     void end(BrokerException reason) {
       loop.execute(() -> endHere(reason));
     }
@@ -127,7 +122,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
       try {
         frame = frames.apply(caller, request.message().getMessagesList());
       } catch (BrokerException refusal) {
-        // The whole frame is refused, so there is no single message to answer with an error.
+        // The whole frame is rejected, so the error cannot be attached to an individual message.
         endHere(refusal);
         return;
       }
@@ -152,7 +147,8 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
 
     @Override
     public void onCancel() {
-      // The shards still publish the messages that they received, but no client is left to answer.
+      // The shards still publish the messages that they received, but there is no client left to
+      // respond to.
       unanswered.clear();
       closed = true;
       onComplete();
@@ -172,7 +168,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void scheduledDrain() {
-      // Reset before the check: a frame answered after the check then schedules another task.
+      // Reset before the check: a frame completed after the check then schedules another task.
       drainScheduled.set(false);
       drain();
     }
@@ -212,7 +208,7 @@ final class PublishStreams implements ServerCallHandler<Request<PublishStreamReq
     }
 
     private void readOn() {
-      // The shards limit what waits for them, but not what waits for the client.
+      // The shards limit their own queues, but not the results waiting for the client to read them.
       meter.setRetained(
           errorBytes + unansweredMessages * (call.isReady() ? SLOT_BYTES : RESULT_BYTES));
       if (!reading

@@ -26,7 +26,7 @@ import org.raftbroker.server.transport.AliasingMarshaller;
 
 /**
  * Decodes the requests of one method in bounded memory. Two bytes on the wire can become an object,
- * so {@link #measure} counts the objects before protobuf creates any. Any thread; errors are {@link
+ * so {@link #measure} counts the objects before protobuf creates any. Thread-safe; errors are {@link
  * BrokerException}s.
  */
 final class RequestDecoder<T> {
@@ -36,7 +36,7 @@ final class RequestDecoder<T> {
   /** Elements that a request may have in addition to a full batch: ten headers per message. */
   private static final int MAX_EXTRA_ELEMENTS = 100_000;
 
-  /** An estimate for one list element or map entry, with what a handler derives from it. */
+  /** Estimated size of one list element or map entry, including the objects that a handler derives from it. */
   private static final long ELEMENT_BYTES = 256;
 
   private final Descriptor type;
@@ -126,7 +126,7 @@ final class RequestDecoder<T> {
   }
 
   /** Decodes a request that {@link #measure} has accepted. Bodies may refer to {@code bytes}. */
-  @SuppressWarnings("unchecked") // a message's parser parses messages of its class
+  @SuppressWarnings("unchecked") // a message's parser returns the same message type
   T decode(byte[] bytes) {
     try {
       Message message = AliasingMarshaller.parse(parser, bytes);

@@ -12,11 +12,7 @@ import java.util.Queue;
 import org.raftbroker.server.transport.FairScheduler;
 import org.raftbroker.server.transport.MeteredCall;
 
-/**
- * Passes a call's requests to its handler in the client's turns of the {@link FairScheduler}. A few
- * compressed bytes can cost many milliseconds, and behind a proxy the connection does not identify
- * their sender. Confined to the call's event loop.
- */
+/** Passes a call's requests to its handler when the {@link FairScheduler} schedules the client. A few compressed bytes can cost many milliseconds, and behind a proxy the connection does not identify their sender. Confined to the call's event loop. */
 final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>>
     implements Runnable {
   private final FairScheduler scheduler;
@@ -83,7 +79,7 @@ final class ScheduledListener<Q> extends ForwardingServerCallListener<Request<Q>
 
   private void submit() {
     if (isSubmitting) {
-      return; // the loop below continues, so that many small requests cause no deep recursion
+      return; // the loop below handles it, which avoids deep recursion with many small requests
     }
     isSubmitting = true;
     while (!ended && !isWaiting && (isHalfClosePending || !requests.isEmpty())) {

@@ -13,7 +13,7 @@ import org.raftbroker.server.transport.EventLoops;
 
 /**
  * Binds handlers to the methods of a generated service and replaces the generated marshallers.
- * Names and schema stay the same, so reflection still shows the public contract.
+ * Names and schema stay the same, so reflection still shows the public API.
  */
 final class ServiceBinding {
   private final ServiceDescriptor generated;
@@ -33,11 +33,7 @@ final class ServiceBinding {
     this.observer = observer;
   }
 
-  /**
-   * Binds an administrative method with one request and one response. {@code does} runs on event
-   * loops, so it must not block. It may throw instead of failing the future, which may complete on
-   * any thread.
-   */
+  /** Binds a unary administrative method. {@code does} runs on event loops, so it must not block. It may throw instead of failing the future, which may complete on any thread. */
   <Q, A> ServiceBinding unary(MethodDescriptor<Q, A> method, UnaryHandler.Method<Q, A> does) {
     return unary(Kind.ADMIN, method, does);
   }

@@ -8,7 +8,7 @@ import org.raftbroker.message.Reason;
 import org.raftbroker.message.SettingsChange;
 import org.raftbroker.proto.admin.SubjectSettings;
 
-/** Converts and validates the settings of subjects. */
+/** Converts and validates subject settings. */
 final class SettingsFormat {
   /** The store records sizes in steps of 64 KiB, so a much lower limit would be too inaccurate. */
   static final long MIN_MAX_BYTES = MIB;

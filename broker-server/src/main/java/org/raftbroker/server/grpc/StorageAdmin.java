@@ -31,7 +31,7 @@ import org.raftbroker.storage.StorageCheck;
  * @param databases null without an archive
  */
 public record StorageAdmin(Shards shards, @Nullable Databases databases) {
-  /** This node's view of both databases. Any thread; nothing blocks. */
+  /** This node's view of both databases. Thread-safe and non-blocking. */
   public interface Databases {
     CompletableFuture<List<StorageCheck>> check();
 

@@ -9,15 +9,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/**
- * Limits the long-lived streams of a connection. At the transport's limit for calls, a client waits
- * without being told; a stream that might wait forever is better refused.
- */
+/** Limits the long-lived streams per connection. At the transport's concurrent call limit, a client waits silently, so it is better to reject a stream that might wait forever. */
 record StreamLimit(int maxStreams, RequestObserver observer) {
   private static final Attributes.Key<AtomicInteger> OPEN_STREAMS =
       Attributes.Key.create("raftbroker-open-streams");
 
-  /** Returns the filter without which {@link #bound} does not work. */
+  /** Returns the transport filter that {@link #bound} requires. */
   static ServerTransportFilter counting() {
     return new ServerTransportFilter() {
       @Override

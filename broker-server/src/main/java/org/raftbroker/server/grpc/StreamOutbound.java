@@ -18,20 +18,14 @@ import org.raftbroker.proto.Progress;
 import org.raftbroker.server.transport.MeteredCall;
 import org.raftbroker.server.transport.ResponseBudget;
 
-/**
- * The client's end of a subscription: a server stream whose frames carry one message or one batch
- * of messages. Only touched on the call's event loop.
- */
+/** The outbound side of a subscription: a server stream whose frames carry one message or one batch of messages. Confined to the call's event loop. */
 final class StreamOutbound implements Outbound {
-  /** The cost of a frame is already spread over enough messages. */
+  /** Large enough to amortize the per-frame overhead. */
   private static final int MAX_BATCH_MESSAGES = 100;
 
   private static final int MAX_BATCH_BYTES = 64 * 1024;
 
-  /**
-   * Most bytes that wait for the client's flow control. At this limit the subscription pauses, so
-   * this is the memory that a slow subscriber uses.
-   */
+  /** Maximum number of bytes waiting for the client's flow control. At this limit the subscription pauses, so this is the memory that a slow subscriber uses. */
   static final int MAX_UNSENT_BYTES = 64 * 1024;
 
   private final ServerCall<?, Encoded> call;
@@ -55,17 +49,14 @@ final class StreamOutbound implements Outbound {
     this.loop = handler.loops().current();
   }
 
-  /**
-   * Tells the client that the subscription is in place. Nothing can be sent before. {@code onRoom}
-   * is called when a message that had to wait for room can be sent.
-   */
+  /** Tells the client that the subscription is established. Must be called before anything is sent. {@code onRoom} is called when a message that was waiting for response memory can be sent. */
   void open(Runnable onRoom) {
     call.sendHeaders(new Metadata());
     this.onRoom = onRoom;
     open = true;
   }
 
-  /** The call is over. Nothing more is sent. */
+  /** Marks the call as closed, after which nothing is sent. */
   void close() {
     open = false;
     sendPendingBroadcast();
@@ -81,7 +72,7 @@ final class StreamOutbound implements Outbound {
     return client(call);
   }
 
-  /** Returns the address of a call's client, for people. */
+  /** Returns the client's address for display. */
   static String client(ServerCall<?, ?> call) {
     SocketAddress address = call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
     if (address instanceof InetSocketAddress internet) {
@@ -120,7 +111,7 @@ final class StreamOutbound implements Outbound {
     onRoom.run();
   }
 
-  /** Sends the broadcast that has waited for room, or drops it if the call is over. */
+  /** Sends the broadcast that was waiting for response memory, or drops it if the call is closed. */
   private void sendPendingBroadcast() {
     byte[] frame = pendingBroadcast;
     if (frame != null) {

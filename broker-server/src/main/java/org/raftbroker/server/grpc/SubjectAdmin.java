@@ -34,16 +34,13 @@ import org.raftbroker.server.access.Caller;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/**
- * Administration of subjects. Changes go through the log; reads are answered by a replica of the
- * subject's shard. Runs on event loops and never blocks.
- */
+/** Administration of subjects. Changes go through the log; reads are served by a replica of the subject's shard. Runs on event loops and never blocks. */
 record SubjectAdmin(Shards shards, Quotas quotas) {
   static final int MAX_PAGE_SIZE = 1000;
 
   private static final int DEFAULT_PAGE_SIZE = 100;
 
-  /** The contract's order: by the names' UTF-8 bytes. Java's own order differs above U+FFFF. */
+  /** The order defined by the API: by the names' UTF-8 bytes. Java's string order differs above U+FFFF. */
   private static final Comparator<KnownSubject> BY_NAME =
       (a, b) -> Arrays.compareUnsigned(a.subject().utf8(), b.subject().utf8());
 
@@ -110,7 +107,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
         .thenApply(nextId -> DeleteSubjectResponse.newBuilder().setNextId(nextId).build());
   }
 
-  /** Waits for a change. If it could do nothing, fails with {@code refusal}. */
+  /** Waits for a change. If the change had no effect, fails with {@code refusal}. */
   private static CompletableFuture<Long> done(
       CompletableFuture<Long> change, BrokerException refusal) {
     return change.thenCompose(
@@ -124,7 +121,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
       Caller caller, DescribeSubjectRequest request) {
     Subject subject = new Subject(request.getSubject());
     if (!new VisibleSubjects(caller.visible()).contains(subject)) {
-      caller.require(Action.FETCH, subject); // refuses, and names a permission that would do
+      caller.require(Action.FETCH, subject); // throws, naming a sufficient permission
     }
     return describe(subject);
   }
@@ -159,7 +156,7 @@ record SubjectAdmin(Shards shards, Quotas quotas) {
                     : listAll(caller, request));
   }
 
-  /** Waits for what was acknowledged. Without a majority, the replica's own list is the best. */
+  /** Waits until all acknowledged writes are applied. Without a quorum, falls back to the replica's current state. */
   private static CompletableFuture<Void> caughtUp(Shard shard) {
     return shard
         .readBarrier()

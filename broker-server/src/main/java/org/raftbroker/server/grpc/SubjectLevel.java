@@ -6,13 +6,9 @@ import org.raftbroker.proto.admin.ListSubjectsRequest;
 import org.raftbroker.proto.admin.ListSubjectsResponse;
 import org.raftbroker.proto.admin.SubjectDescription;
 
-/**
- * One page of one level of the tree of subjects. It reads the caller's flat list, so it reveals no
- * other names, and skips the rest of each branch, so a branch's size costs nothing. One read at a
- * time touches it.
- */
+/** Builds one page of one level of the subject tree. It reads the flat list of subjects visible to the caller, so it reveals no other names. It skips the remainder of each branch, so the cost does not depend on branch size. Accessed by one read at a time. */
 final class SubjectLevel {
-  /** A large branch needs a read of its own. So many fill a page of the console. */
+  /** Each large branch needs its own read. This many reads fill a console page. */
   private static final int MAX_READS = 50;
 
   /** Sorts after every character of a subject. */

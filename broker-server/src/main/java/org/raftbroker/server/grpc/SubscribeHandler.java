@@ -20,7 +20,7 @@ import org.raftbroker.server.access.Caller;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.MeteredCall;
 
-/** Opens subscriptions and passes the events of their transport to them. */
+/** Opens subscriptions and forwards transport events to them. */
 record SubscribeHandler(
     Delivery delivery,
     PatternDelivery patterns,
@@ -39,10 +39,10 @@ record SubscribeHandler(
     return new Call(new StreamOutbound(call, this));
   }
 
-  /** A subscription of a subject or of a pattern. */
+  /** A subject or pattern subscription. */
   private record Placed(Runnable onReady, Runnable cancel) {}
 
-  /** The call of one subscription. Only touched on its event loop. */
+  /** The call of one subscription. Confined to its event loop. */
   private final class Call extends ServerCall.Listener<Request<SubscribeRequest>> {
     private final StreamOutbound outbound;
     private final MeteredCall meter = MeteredCall.current();
@@ -76,7 +76,8 @@ record SubscribeHandler(
       } finally {
         request = null;
       }
-      // A success must open the stream at once, before the subscription is ended or sends.
+      // On success, the stream must be opened synchronously, before the subscription can send or
+      // end.
       var unused =
           future
               .thenAccept(this::onInPlace)
@@ -134,7 +135,7 @@ record SubscribeHandler(
       }
     }
 
-    /** The call may have ended without the subscription, if it could not be written to. */
+    /** A failed write can close the call without ending the subscription. */
     @Override
     public void onComplete() {
       onCancel();

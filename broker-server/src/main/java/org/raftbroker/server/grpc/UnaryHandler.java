@@ -31,15 +31,13 @@ record UnaryHandler<Q, A>(
     EventLoops loops,
     RequestObserver observer)
     implements ServerCallHandler<Request<Q>, A> {
-  /** What a method costs, and therefore how many calls a client may have in progress at a node. */
+  /** A method's cost class, which determines how many calls a client may have in flight on a node. */
   enum Kind {
     /** Bounded by the backlog limit of its shard instead. */
     PUBLISH(0),
-    /** Costs what its request contains, and mostly waits for replication. */
+    /** The cost is proportional to the request, and most of the time is spent waiting for replication. */
     WRITE(2048),
-    /**
-     * Reads one message. Can be repeated, so the response is dropped until there is memory for it.
-     */
+    /** Reads one message. The read is repeatable, so the response is dropped and read again if no memory is available. */
     FETCH(32),
     /** May scan a store or build a response of megabytes. */
     ADMIN(4);
@@ -55,7 +53,7 @@ record UnaryHandler<Q, A>(
     }
   }
 
-  /** Checks the caller's permission, and answers a request. */
+  /** Checks the caller's permission and handles a request. */
   @FunctionalInterface
   interface Method<Q, A> {
     CompletableFuture<A> call(Caller caller, Q request);
@@ -80,7 +78,7 @@ record UnaryHandler<Q, A>(
     void onAnswered(Q request, A answer, long nanos);
   }
 
-  /** The last tenth of a call's time, but at most this, is reserved for sending the answer. */
+  /** The last tenth of a call's timeout, up to this maximum, is reserved for sending the response. */
   private static final long MAX_ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final int ANSWER_PART = 10;
@@ -88,16 +86,12 @@ record UnaryHandler<Q, A>(
   @Override
   public ServerCall.Listener<Request<Q>> startCall(
       ServerCall<Request<Q>, A> call, Metadata headers) {
-    // Also asks for a second request, so that gRPC ends a call that sends two.
+    // Request a second message too, so that gRPC fails a call that sends two.
     call.request(2);
     return new Call(call);
   }
 
-  /**
-   * One call. The same object is the call's listener, the callback of its future and the task that
-   * answers on the event loop: three objects for each publish would be a large part of a node's
-   * work.
-   */
+  /** One call. The same object is the call's listener, the callback of its future and the task that responds on the event loop: allocating three objects per publish would be a large part of a node's work. */
   private final class Call extends ServerCall.Listener<Request<Q>>
       implements BiConsumer<A, Throwable>, Runnable {
     private final ServerCall<Request<Q>, A> call;
@@ -108,7 +102,7 @@ record UnaryHandler<Q, A>(
     private final ResponseBudget.@Nullable Reservation reservation =
         kind == Kind.FETCH ? meter.reservation() : null;
 
-    // Only touched on the event loop.
+    // Confined to the event loop.
     private @Nullable Request<Q> request;
     private long arrivedNanos;
     private boolean closed;
@@ -116,7 +110,7 @@ record UnaryHandler<Q, A>(
     private ConcurrencyLimit.@Nullable Permit permit;
     private @Nullable Future<?> tooLate;
 
-    // Written before the hand-over to the event loop, read after it.
+    // Written before the handoff to the event loop, read after it.
     private @Nullable A answer;
     private @Nullable Throwable failure;
 
@@ -168,7 +162,7 @@ record UnaryHandler<Q, A>(
       }
     }
 
-    /** Continues in the client's next turn on the event loop. Any thread. */
+    /** Continues in the client's next turn on the event loop. Thread-safe. */
     private void resume(Runnable step) {
       loop.execute(() -> loops.scheduler().submit(meter.client(), step));
     }
@@ -207,11 +201,11 @@ record UnaryHandler<Q, A>(
         return;
       }
       isRunning = true;
-      // The callback does not throw, so the future that whenComplete returns is of no interest.
+      // The callback does not throw, so the future that whenComplete returns can be ignored.
       var unused = future.whenComplete(this);
     }
 
-    /** Answers shortly before the deadline: "safe to retry" tells more than a timeout. */
+    /** Responds shortly before the deadline, because "safe to retry" is more informative than a timeout. */
     private void answerTooLate() {
       BrokerException noRoom = reservation == null ? null : reservation.waitReason();
       close(
@@ -261,10 +255,9 @@ record UnaryHandler<Q, A>(
       if (loop.inEventLoop()) {
         run();
       } else {
-        // One task for each call: the loop wakes up and flushes once for all that queue up
-        // meanwhile. Alternatives were measured: a queue of our own, and answering on the shard's
-        // thread. A call costs the same with each, and this one keeps the work off the shard's
-        // thread.
+        // Submit one task per call. The loop wakes up and flushes once for all queued tasks. In
+        // benchmarks, a custom queue and responding on the shard's thread had the same cost per
+        // call, and this approach keeps the work off the shard's thread.
         loop.execute(this);
       }
     }

@@ -17,12 +17,9 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.storage.Outcome;
 
-/**
- * Converts and validates the contract's requests. All mistakes of clients are found here. Each
- * method throws the {@link BrokerException} that the contract names.
- */
+/** Converts and validates API requests. All invalid client input is detected here. Each method throws the {@link BrokerException} that the API specifies. */
 record WireFormat(LimitsConfig limits) {
-  /** Most bytes of all header keys and values; in the contract, so the same in every cluster. */
+  /** Maximum total size of all header keys and values. Part of the API, so it is the same in every cluster. */
   static final int MAX_HEADER_BYTES = 16 * 1024;
 
   static final int MAX_HEADER_KEY_BYTES = 128;
@@ -92,7 +89,7 @@ record WireFormat(LimitsConfig limits) {
     return toNewMessage(request);
   }
 
-  /** Refuses a body that is larger than its subject allows, as far as this node knows. */
+  /** Rejects a body that is larger than its subject allows, as far as this node knows. */
   static void checkBody(NewMessage message, int maxBytes) {
     int bodyBytes = message.body().size();
     if (maxBytes != 0 && bodyBytes > maxBytes) {
@@ -155,7 +152,7 @@ record WireFormat(LimitsConfig limits) {
     return count == 0 ? 1 : count;
   }
 
-  /** Returns why the log has refused a message; see {@link Outcome#isRefused}. */
+  /** Returns why the log has rejected a message; see {@link Outcome#isRefused}. */
   static BrokerException refusal(NewMessage message, Outcome outcome, int position) {
     OptionalLong head = outcome.unexpectedHead(position);
     if (head.isEmpty()) {
@@ -168,7 +165,7 @@ record WireFormat(LimitsConfig limits) {
         Map.of("lastId", Long.toString(head.getAsLong())));
   }
 
-  /** Returns the refusal of a key that message {@code firstId} already has, with other content. */
+  /** Returns the error for an idempotency key that message {@code firstId} already used with different content. */
   private static BrokerException keyReused(NewMessage message, long firstId) {
     return new BrokerException(
         Reason.IDEMPOTENCY_KEY_REUSED,

@@ -11,10 +11,7 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.proto.peer.SettleStatus;
 
-/**
- * Validates what workers send, and encodes what they receive. Each check throws the {@link
- * BrokerException} that the contract names.
- */
+/** Validates worker requests and encodes the responses. Each check throws the {@link BrokerException} that the API specifies. */
 final class WorkerFormat {
   private static final int MAX_CONCURRENCY = 10_000;
   private static final int MAX_NAME_BYTES = 128;
@@ -23,7 +20,7 @@ final class WorkerFormat {
 
   private WorkerFormat() {}
 
-  /** Returns a worker with its defaults. */
+  /** Validates a worker and fills in its defaults. */
   static Worker checked(Worker worker, String address) {
     if (worker.getConcurrency() < 0 || worker.getConcurrency() > MAX_CONCURRENCY) {
       throw invalid(
@@ -60,7 +57,7 @@ final class WorkerFormat {
     return new BrokerException(Reason.WORKER_INVALID, message, Map.of(ErrorStatus.FIELD, field));
   }
 
-  /** Returns settlements with shortened reasons. */
+  /** Validates settlements and truncates their reasons. */
   static List<Settlement> checked(List<Settlement> settlements, int minCount) {
     if (settlements.size() < minCount || settlements.size() > MAX_SETTLEMENTS) {
       throw new BrokerException(

@@ -28,11 +28,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/**
- * A request and its response. One thread at a time. Reading the body and writing the response wait
- * for the client, except on the event loop, which only writes short responses. If the response was
- * not started when the exchange is closed, the connection breaks.
- */
+/** A request and its response. Not thread-safe. Reading the body and writing the response block on the client, except on the event loop, which only writes short responses. If the response was not started when the exchange is closed, the connection is aborted. */
 public final class Exchange implements AutoCloseable {
   private static final byte[] END = {};
 
@@ -49,10 +45,10 @@ public final class Exchange implements AutoCloseable {
   private boolean started;
   private boolean ended;
 
-  /**
-   * @param wantsBody asks for more of the request's body
-   * @param onEnd called once, with whether the connection can be used again
-   */
+  /** 
+ * @param wantsBody requests more of the body
+ * @param onEnd called once, with whether the connection can be reused
+ */
   Exchange(
       Channel connection,
       HttpRequest request,
@@ -88,7 +84,7 @@ public final class Exchange implements AutoCloseable {
         : "";
   }
 
-  /** Returns the authenticated client; empty for a public page, and without security. */
+  /** Returns the authenticated client; empty for a public page, or if security is disabled. */
   public String client() {
     return client;
   }
@@ -106,7 +102,7 @@ public final class Exchange implements AutoCloseable {
     return uri.getPath() == null ? "" : uri.getPath();
   }
 
-  /** Returns a decoded parameter of the query; empty if it is missing. */
+  /** Returns a decoded query parameter; empty if it is missing. */
   public String parameter(String name) {
     return new QueryStringDecoder(uri, StandardCharsets.UTF_8, 1024, true)
         .parameters()
@@ -129,7 +125,7 @@ public final class Exchange implements AutoCloseable {
     return responseHeaders;
   }
 
-  /** Reads the request's body. Returns a longer array if it has more than {@code maxBytes}. */
+  /** Reads the request body. A result longer than {@code maxBytes} means that the body exceeds the limit. */
   public byte[] body(int maxBytes) throws IOException {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     for (byte[] part = nextPart(); part != END; part = nextPart()) {
@@ -160,7 +156,7 @@ public final class Exchange implements AutoCloseable {
     return next;
   }
 
-  /** Sends a complete response. To HEAD, and with status 304, the codec leaves out the body. */
+  /** Sends a complete response. The codec omits the body for HEAD requests and status 304. */
   public void send(int status, byte[] body) throws IOException {
     HttpResponse head = start(status);
     HttpUtil.setContentLength(head, body.length);
@@ -188,7 +184,7 @@ public final class Exchange implements AutoCloseable {
     return head;
   }
 
-  /** Sends a part of the response, and waits until the connection has taken it. */
+  /** Sends a part of the response, and waits until the connection has accepted it. */
   public void write(byte[] part) throws IOException {
     ChannelFuture sent =
         connection.writeAndFlush(new DefaultHttpContent(Unpooled.wrappedBuffer(part)));

@@ -13,11 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One connection of the HTTP port. Its requests are answered one after another. Each must arrive
- * and be answered in time, or the connection is closed. No thread waits for a slow client. Only
- * touched on its event loop, unless stated otherwise.
- */
+/** One connection of the HTTP port. Requests are handled sequentially. Each request and response must complete within its timeout, or the connection is closed. No thread waits for a slow client. Confined to its event loop, unless stated otherwise. */
 final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   private final HttpLimits limits;
   private final Consumer<Exchange> requests;
@@ -28,10 +24,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
   private boolean bodyWanted;
   private boolean lastOne;
 
-  /**
-   * Creates the handler of a connection. It passes {@code requests} on the event loop, so they must
-   * not block; they may be answered at any time, on any thread.
-   */
+  /** Creates a connection handler. {@code requests} is called on the event loop and must not block. It may respond later, from any thread. */
   HttpConnection(HttpLimits limits, Consumer<Exchange> requests) {
     this.limits = limits;
     this.requests = requests;
@@ -50,7 +43,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
     }
     if (part instanceof HttpRequest request) {
       if (exchange != null) {
-        cut(context); // sent before the previous answer, which normal clients never do
+        cut(context); // a pipelined request, which normal clients never send
         return;
       }
       begin(context, request);
@@ -88,7 +81,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
 
   @Override
   public void channelReadComplete(ChannelHandlerContext context) {
-    // Read only what is needed now: the rest waits in the client's system.
+    // Read on demand only, so that the remaining data stays buffered on the client side.
     if (exchange == null || (bodyWanted && !bodyArrived)) {
       context.read();
     }
@@ -99,10 +92,7 @@ final class HttpConnection extends SimpleChannelInboundHandler<HttpObject> {
     context.read();
   }
 
-  /**
-   * Called when the response was sent. Reads and drops the rest of the request, so that the client
-   * gets to read the response.
-   */
+  /** Called after the response is sent. Reads and drops the rest of the request, so that the client can read the response. */
   private void end(ChannelHandlerContext context, boolean keepsOpen) {
     exchange = null;
     lastOne = !keepsOpen;

@@ -6,12 +6,8 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.slf4j.event.KeyValuePair;
 
-/**
- * Formats the key-values of a log event as {@code key=value key=value}, each with a space before
- * it. Values are quoted only if a reader, or a program that splits at spaces, would otherwise
- * misread them. An event always stays on one line.
- *
- * <p>Public because logback creates it by its name.
+/**  Formats the key-value pairs of a log event as {@code key=value key=value}, each with a space before it. Values are quoted only if a reader, or a program that splits at spaces, would otherwise misread them. An event always stays on one line. 
+ * <p>Public because logback instantiates it by class name.
  */
 public final class KeyValues extends ClassicConverter {
   private static final Pattern MISREAD =

@@ -7,19 +7,16 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 
-/**
- * A node as membership reports it. Its id is unique and never changes.
- *
- * @param gossip the address for gossip between members; null if the node takes no part in gossip
- * @param disk identifies the node's data directory, so that a node that returns without its data is
- *     recognised; opaque, at most {@value #MAX_DISK_CHARS} characters, empty if unknown
+/**  A node as membership reports it. Its ID is unique and never changes.
+ * @param gossip the address for gossip between members; null if the node does not use gossip
+ * @param disk identifies the node's data directory, so that a node that returns without its data is recognised; opaque, at most {@value #MAX_DISK_CHARS} characters, empty if unknown
  */
 public record Member(
     String id, Address grpc, Address raft, Address http, @Nullable Address gossip, String disk) {
-  /** The names of all texts in {@link #toTexts}. */
+  /** The keys of the map returned by {@link #toTexts}. */
   public static final List<String> TEXTS = List.of("id", "grpc", "raft", "http", "gossip", "disk");
 
-  /** The name of the gossip address in {@link #toTexts}. */
+  /** The key of the gossip address in {@link #toTexts}. */
   public static final String GOSSIP = "gossip";
 
   /** The length of a UUID. */
@@ -41,7 +38,7 @@ public record Member(
     return new Member(id, grpc, raft, http, gossip, newDisk);
   }
 
-  /** Returns the member as texts by name, as sources pass it to other nodes. */
+  /** Encodes the member as a string map, which membership sources send to other nodes. */
   public Map<String, String> toTexts() {
     Map<String, String> texts = new TreeMap<>();
     texts.put("id", id);
@@ -55,7 +52,7 @@ public record Member(
     return texts;
   }
 
-  /** Reads {@link #toTexts}; empty if another program or an unknown version has written it. */
+  /** Decodes the output of {@link #toTexts}; empty if another program or an unknown version has written it. */
   public static Optional<Member> of(Map<String, String> texts) {
     String id = texts.get("id");
     String gossip = texts.get(GOSSIP);

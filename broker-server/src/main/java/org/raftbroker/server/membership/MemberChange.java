@@ -2,17 +2,17 @@ package org.raftbroker.server.membership;
 
 import org.jspecify.annotations.Nullable;
 
-/** A change of one member, with its new state or, if it is forgotten, its last one. */
+/** A membership change, with the member's new state, or its last state if it was forgotten. */
 public record MemberChange(Kind kind, MemberView now) {
   public enum Kind {
-    /** It is up and was not before. */
+    /** The member has come up. */
     JOINED("joined"),
-    /** Its addresses or its disk have changed; its presence has not. */
+    /** The member's addresses or disk have changed; its presence has not. */
     UPDATED("changed"),
-    /** It failed, stopped, or is known but not seen yet; its presence tells which. */
+    /** The member failed, stopped, or is known but not seen yet; its presence tells which. */
     DOWN("is down"),
     LEFT("left for good"),
-    /** It is not listed any more: it was gone for too long, or was removed from the cluster. */
+    /** The member is no longer listed, because it was down for too long or was removed from the cluster. */
     FORGOTTEN("forgotten");
 
     private final String text;
@@ -27,7 +27,7 @@ public record MemberChange(Kind kind, MemberView now) {
     }
   }
 
-  /** Returns the change of a member, which is null while it is unknown; null if there is none. */
+  /** Returns the change between two views of a member, or null if nothing changed. A null view means that the member is unknown. */
   static @Nullable MemberChange between(@Nullable MemberView before, @Nullable MemberView now) {
     if (now == null) {
       return before == null ? null : new MemberChange(Kind.FORGOTTEN, before);

@@ -5,9 +5,9 @@ import java.util.Optional;
 import java.util.Set;
 import org.raftbroker.time.Scheduler;
 
-/** Finds out which members are up, and reports it to the {@link Membership} that starts it. */
+/** Detects which members are up, and reports them to the {@link Membership} that starts it. */
 public interface MemberSource {
-  /** Starts to find members and to be found. Called once; the exception says why it cannot. */
+  /** Starts discovering members and advertising this node. Called once. Throws with the reason if it cannot start. */
   void start(Membership membership, Scheduler scheduler) throws IOException;
 
   /**
@@ -18,9 +18,6 @@ public interface MemberSource {
     return Optional.of(Set.of());
   }
 
-  /**
-   * Stops, and tells the other members, if it can, that this node has stopped or, {@code forGood},
-   * left. Closing it again does nothing.
-   */
+  /** Stops the source and, if possible, tells the other members that this node has stopped or, with {@code forGood}, has left permanently. Idempotent. */
   void close(boolean forGood);
 }

@@ -1,6 +1,6 @@
 package org.raftbroker.server.membership;
 
-/** A member, as this node knows it. */
+/** This node's view of a member. */
 public record MemberView(Member member, Presence presence) {
   public String id() {
     return member.id();

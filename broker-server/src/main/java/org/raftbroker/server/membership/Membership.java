@@ -23,16 +23,9 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The nodes of the cluster and whether they are up, as far as this node knows. Several sources
- * report what they learn; reports may repeat or contradict each other. After each report, the old
- * view is compared with the new one, and listeners receive each difference once.
- *
- * <p>It does not decide who votes; the Raft log does. A member that is down keeps its vote. Only
- * {@link Presence#LEFT} means that it will not return.
- *
- * <p>Any thread. Reading never blocks. Listeners are called on the reporting thread, under the lock
- * that keeps changes in order.
+/**  The nodes of the cluster and whether they are up, as far as this node knows. Several sources report what they learn; reports may repeat or contradict each other. After each report, the old view is compared with the new one, and listeners receive each difference once. 
+ * <p>Membership does not determine the voters; the Raft log does. A member that is down remains a voter. Only {@link Presence#LEFT} means that it will not return. 
+ * <p>Thread-safe. Reading never blocks. Listeners are called on the reporting thread, under the lock that keeps changes in order.
  */
 public final class Membership implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Membership.class);
@@ -95,12 +88,12 @@ public final class Membership implements AutoCloseable {
     return self;
   }
 
-  /** Returns all known members in rising order of ids, including this node, which is up. */
+  /** Returns all known members sorted by ID, including this node, which is up. */
   public List<MemberView> members() {
     return List.copyOf(viewById.values());
   }
 
-  /** Returns a known member, which may be this node; null if there is none with this id. */
+  /** Returns a known member, which may be this node; null if there is none with this ID. */
   public @Nullable Member member(String id) {
     MemberView view = viewById.get(id);
     return view == null ? null : view.member();
@@ -117,7 +110,7 @@ public final class Membership implements AutoCloseable {
     listeners.add(listener);
   }
 
-  /** Starts to search for other members, and lets them find this node. Called once. */
+  /** Starts discovering members and advertising this node. Called once. */
   public void start(Scheduler scheduler) throws IOException {
     try {
       for (MemberSource source : sources) {
@@ -130,12 +123,9 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /**
-   * Reports that a member was seen, or how it went away. Reports about this node are ignored: it is
-   * up, and other nodes may not know that yet.
-   *
-   * @param member with the newest known addresses
-   */
+  /**  Reports a member's presence. Reports about this node are ignored: it is up, and other nodes may not know that yet.
+ * @param member the member, with its latest known addresses
+ */
   public synchronized void report(Member member, Presence presence) {
     note(member, presence);
     update();
@@ -168,7 +158,7 @@ public final class Membership implements AutoCloseable {
     }
   }
 
-  /** Reports a node that has announced itself. It counts only until the cluster map is known. */
+  /** Reports a node that has announced itself. The report is used only until the cluster map is known. */
   public synchronized void reportContact(Member member) {
     if (mappedById.isEmpty() && contactById.size() < MAX_CONTACTS) {
       contactById.put(member.id(), member);
@@ -202,7 +192,7 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /** Reports members that are gone for good, except if they are up: a deleted pod may still run. */
+  /** Reports members that were removed by a scale-down, unless they are up: a deleted pod may still be running. */
   public synchronized void reportScaledAway(Set<String> ids) {
     scaledAway = Set.copyOf(ids);
     update();
@@ -222,7 +212,7 @@ public final class Membership implements AutoCloseable {
     update();
   }
 
-  /** What was seen takes precedence over the cluster map, and the map over the configuration. */
+  /** Observed state takes precedence over the cluster map, and the map over the configuration. */
   private SortedMap<String, MemberView> views() {
     SortedMap<String, MemberView> views = new TreeMap<>();
     contactById.forEach((id, member) -> views.put(id, new MemberView(member, unseen)));
@@ -273,21 +263,18 @@ public final class Membership implements AutoCloseable {
       try {
         listener.accept(change);
       } catch (RuntimeException e) {
-        // A defect of the listener must not affect other listeners or later changes.
+        // A bug in one listener must not affect other listeners or later changes.
         log.atError().setCause(e).addKeyValue("member", change.now().id()).log("listener failed");
       }
     }
   }
 
-  /** Like {@link #close}, but for good: the others see this node as {@link Presence#LEFT}. */
+  /** Like {@link #close}, but permanent: other members see this node as {@link Presence#LEFT}. */
   public void leave() {
     sources.forEach(source -> source.close(true));
   }
 
-  /**
-   * Stops, and tells the other members, so that they need not detect it: they see this node as
-   * {@link Presence#STOPPED}. Blocks for a few seconds at most. Also works if it was never started.
-   */
+  /** Stops, and tells the other members, so that they need not wait for failure detection: they see this node as {@link Presence#STOPPED}. Blocks for a few seconds at most. Also works if it was never started. */
   @Override
   public void close() {
     sources.forEach(source -> source.close(false));

@@ -5,20 +5,16 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import org.raftbroker.config.ConfigSection;
 
-/**
- * How nodes find each other. YAML section {@code membership}, with a section for each provider in
- * it.
- *
- * @param provider {@code jgroups}, {@code serf} or {@code static}; default jgroups if this node has
- *     a gossip address, otherwise static
+/**  Member discovery settings. YAML section {@code membership}, with a subsection per provider.
+ * @param provider {@code jgroups}, {@code serf} or {@code static}; default jgroups if this node has a gossip address, otherwise static
  */
 public record MembershipConfig(Provider provider) {
   public enum Provider {
-    /** Gossip in this process. */
+    /** In-process gossip. */
     JGROUPS,
     /** The Serf agent on this machine. */
     SERF,
-    /** Only the configuration: all listed members count as up. */
+    /** Uses only the configuration, and considers all listed members to be up. */
     STATIC;
 
     private String key() {

@@ -1,15 +1,15 @@
 package org.raftbroker.server.membership;
 
-/** Whether a member is up, and if not, how it went away. */
+/** Whether a member is up, and if not, why. */
 public enum Presence {
   UP("up"),
   /** Known from the configuration or the cluster map, but not seen since this node started. */
   UNSEEN("not seen yet"),
-  /** Disappeared without a good-bye: it crashed, or is out of reach and may still be running. */
+  /** Disappeared without notice: the member crashed, or is unreachable and may still be running. */
   FAILED("failed"),
-  /** Said good-bye and is expected back, for example after a restart or an upgrade. */
+  /** Shut down gracefully and is expected back, for example after a restart or an upgrade. */
   STOPPED("stopped"),
-  /** Left for good, on purpose. Only such a member may be removed from the cluster. */
+  /** Left deliberately and permanently. Only such a member may be removed from the cluster. */
   LEFT("left");
 
   private final String text;
@@ -28,10 +28,7 @@ public enum Presence {
     return text;
   }
 
-  /**
-   * Returns whether a new report replaces this presence. A member that said good-bye does not count
-   * as failed when it then disappears; otherwise the newer report wins.
-   */
+  /** Returns whether a new report replaces this presence. A member that announced its shutdown does not count as failed when it then disappears; otherwise the newer report wins. */
   boolean yieldsTo(Presence news) {
     return switch (news) {
       case UP, LEFT -> this != news;

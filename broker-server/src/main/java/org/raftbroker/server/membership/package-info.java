@@ -1,7 +1,4 @@
-/**
- * The nodes of the cluster and whether they are up. Each way to find out has its own package below.
- * Depends neither on Raft nor on gRPC services.
- */
+/** Tracks the nodes of the cluster and whether they are up. Each provider has its own subpackage. Depends neither on Raft nor on gRPC services. */
 @NullMarked
 package org.raftbroker.server.membership;
 

@@ -39,20 +39,13 @@ import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.BackgroundTasks;
 
-/**
- * The metrics of a node, with Prometheus' names and units. Any thread calls the observer methods,
- * for each message: they only add to a few striped counters, allocate nothing and never block.
- * Subjects and clients are not labels, because their number is unlimited.
- */
+/** A node's metrics, with Prometheus names and units. The observer methods are called per message on any thread, so they only add to a few striped counters, allocate nothing and never block. Subjects and clients are not labels, because their cardinality is unbounded. */
 public final class BrokerMetrics
     implements CommitObserver, RequestObserver, DeliveryObserver, ArchiveObserver, AutoCloseable {
   /** The format of {@link #scrape}. */
   public static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-  /**
-   * From less than one fsync of a fast disk to the longest default wait of a client. About three
-   * buckets for each power of ten: enough to read percentiles.
-   */
+  /** The buckets range from less than one fsync on a fast disk to the longest default client timeout. About three buckets per power of ten are enough to estimate percentiles. */
   private static final double[] LATENCY_BUCKETS_MILLIS = {
     0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000
   };
@@ -122,7 +115,7 @@ public final class BrokerMetrics
   private final ProcessMetrics process = new ProcessMetrics(registry);
 
   public BrokerMetrics() {
-    // A duplicate name or wrong labels are a defect, so fail at the start instead of hiding it.
+    // A duplicate name or wrong labels are a bug, so fail at startup instead of hiding it.
     registry.throwExceptionOnRegistrationFailure();
     String version = BrokerMetrics.class.getPackage().getImplementationVersion();
     gauge(
@@ -150,7 +143,7 @@ public final class BrokerMetrics
     registry.getPrometheusRegistry().register(new TaskCollector(tasks));
   }
 
-  /** Adds the number of this node's subscriptions of patterns. Call once. */
+  /** Adds the number of this node's pattern subscriptions. Call once. */
   public void watchPatterns(IntSupplier subscriptions) {
     gauge(
         "broker.pattern.subscriptions",
@@ -203,12 +196,12 @@ public final class BrokerMetrics
         () -> bytes(disk, disk.getTotalSpace()));
   }
 
-  /** Returns no number if the disk does not answer: 0 would raise an alert about a full disk. */
+  /** Returns NaN if the disk does not respond: 0 would trigger a disk-full alert. */
   private static double bytes(File disk, long bytes) {
     return disk.getTotalSpace() == 0 ? Double.NaN : (double) bytes;
   }
 
-  /** Adds how far this node's clock is ahead of the others'; 0 if it is right. Call once. */
+  /** Adds this node's clock skew, which is positive if the clock is ahead and 0 if it is correct. Call once. */
   public void watchClock(LongSupplier skewMillis) {
     gauge(
         "broker.clock.skew.seconds",
@@ -241,7 +234,7 @@ public final class BrokerMetrics
         () -> isUnderReplicated.getAsBoolean() ? 1 : 0);
   }
 
-  /** Adds the latest time that a backup can restore. Call once. */
+  /** Adds the latest point in time that a backup can restore. Call once. */
   public void watchBackup(LongSupplier untilMillis) {
     gauge(
         "broker.backup.timestamp.seconds",
@@ -249,7 +242,7 @@ public final class BrokerMetrics
         () -> untilMillis.getAsLong() / 1e3);
   }
 
-  /** Adds the cluster's feature level, and the end of the way back. Call once. */
+  /** Adds the cluster's feature level, and the end of the rollback window. Call once. */
   public void watchUpgrade(LongSupplier level, LongSupplier finalizeAtMillis) {
     gauge(
         "broker.feature.level",
@@ -261,7 +254,7 @@ public final class BrokerMetrics
         () -> finalizeAtMillis.getAsLong() / 1e3);
   }
 
-  /** Adds when this node's certificate expires. Call once. */
+  /** Adds the expiry time of this node's certificate. Call once. */
   public void watchCertificate(Supplier<Instant> expires) {
     gauge(
         "broker.certificate.expiry.timestamp.seconds",
@@ -269,7 +262,7 @@ public final class BrokerMetrics
         () -> expires.get().getEpochSecond());
   }
 
-  /** Adds the bytes of answers that clients have not read. Call once. */
+  /** Adds the bytes of responses that clients have not read. Call once. */
   public void watchUnread(LongSupplier bytes) {
     gauge(
         "broker.unread.bytes",
@@ -277,7 +270,7 @@ public final class BrokerMetrics
         bytes::getAsLong);
   }
 
-  /** Adds the connections of a port: open ones, and those refused by its limit. Call once each. */
+  /** Adds a port's counts of open connections and of connections rejected by its limit. Call once per port. */
   public void watchConnections(String port, LongSupplier open, LongSupplier refused) {
     gauge("broker.connections", "Open connections", open::getAsLong, "port", port);
     // Micrometer only keeps a weak reference to the object, so pass one that stays alive.
@@ -301,12 +294,12 @@ public final class BrokerMetrics
         .register(registry);
   }
 
-  /** Returns all metrics with their current values. Any thread. */
+  /** Returns all metrics with their current values. Thread-safe. */
   public String scrape() {
     return registry.scrape(CONTENT_TYPE);
   }
 
-  /** Returns what this node has done so far. Any thread. */
+  /** Returns this node's cumulative activity counters. Thread-safe. */
   public Activity activity() {
     return Activity.newBuilder()
         .setAtMillis(System.currentTimeMillis())

@@ -14,10 +14,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.raftbroker.message.Reason;
 
-/**
- * The metric {@code broker_errors_total}. The number of label values is limited, whatever clients
- * send: unknown methods and reasons count as {@code other}. Any thread.
- */
+/** The metric {@code broker_errors_total}. Label cardinality is bounded regardless of client input: unknown methods and reasons count as {@code other}. Thread-safe. */
 final class ErrorCounters {
   private static final String OTHER = "other";
 

@@ -14,10 +14,7 @@ import java.util.function.ToDoubleFunction;
 import org.raftbroker.engine.queue.dispatch.Dispatchers;
 import org.raftbroker.proto.peer.GroupState;
 
-/**
- * The groups in the shards that this node leads, as last counted. The sum over all nodes describes
- * a group.
- */
+/** Exports the latest group statistics for the shards that this node leads. Sum over all nodes to get a group's totals. */
 record GroupCollector(Dispatchers dispatchers) implements MultiCollector {
   private static final List<Series> COUNTERS =
       List.of(

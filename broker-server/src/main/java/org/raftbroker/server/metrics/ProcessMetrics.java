@@ -26,7 +26,8 @@ final class ProcessMetrics implements AutoCloseable {
     new FileDescriptorMetrics().bindTo(registry);
     new UptimeMetrics().bindTo(registry);
     if (Files.isReadable(STATUS)) {
-      // The heap is the smaller part: buffers of the store and the network are native.
+      // The heap is the smaller part of the memory usage, because store and network buffers are
+      // off-heap.
       Gauge.builder("process.resident.memory.bytes", STATUS, ProcessMetrics::residentBytes)
           .description("Memory of the process that is in RAM")
           .register(registry);

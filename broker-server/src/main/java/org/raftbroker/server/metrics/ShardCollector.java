@@ -12,10 +12,7 @@ import org.raftbroker.raft.ReplicaStatus;
 import org.raftbroker.raft.Shard;
 import org.raftbroker.raft.Shards;
 
-/**
- * The state of this node's replicas. Each replica is read once for a scrape, so that its values
- * belong together: the applied index is never ahead of the commit index.
- */
+/** Exports the state of this node's replicas. Each replica is read once per scrape, so that its values are consistent: the applied index is never ahead of the commit index. */
 record ShardCollector(Shards shards) implements MultiCollector {
   private static final List<Metric> METRICS =
       List.of(

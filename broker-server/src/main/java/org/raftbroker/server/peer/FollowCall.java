@@ -24,15 +24,11 @@ import org.raftbroker.raft.Shards;
 import org.raftbroker.time.Scheduler;
 import org.raftbroker.time.SystemScheduler;
 
-/**
- * One peer that follows subjects of a shard at this node's replica. Each subject has its own
- * subscription; all share the call. The call ends when the replica stops serving. Only touched on
- * its event loop.
- */
+/** Serves a peer that follows a shard's subjects from this node's replica. Each subject has its own subscription; all share the call. The call ends when the replica stops serving. Confined to its event loop. */
 final class FollowCall extends ServerCall.Listener<FollowRequest> {
   static final long SIGN_OF_LIFE_MILLIS = 2_000;
 
-  /** Most bytes of messages that wait for the peer's flow control. A busy stream needs a buffer. */
+  /** Maximum message bytes waiting for the peer's flow control. A busy stream needs a buffer. */
   private static final int MAX_UNSENT_BYTES = 256 * 1024;
 
   private static final int FRAME_BYTES = 64 * 1024;
@@ -127,7 +123,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
 
   @Override
   public void onReady() {
-    // A copy, because sending may end the call and change the map.
+    // Iterate over a copy, because sending may end the call and change the map.
     for (SubjectFeed followed : List.copyOf(followedByKey.values())) {
       if (followed.subscription != null) {
         followed.subscription.onReady();
@@ -146,7 +142,7 @@ final class FollowCall extends ServerCall.Listener<FollowRequest> {
     cancelAll();
   }
 
-  /** The call may have ended without {@link #end}, if it could not be written to. */
+  /** A failed write can close the call without going through {@link #end}. */
   @Override
   public void onComplete() {
     onCancel();

@@ -19,11 +19,7 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The receiving end of a peer's forward stream. Submissions are accepted in the order of their
- * arrival, and each is answered as soon as it is done. The sender limits how much its own clients
- * have pending, and thereby also the submissions in progress here. Only touched on the event loop.
- */
+/** The receiving end of a peer's forward stream. Submissions are accepted in arrival order, and each response is sent as soon as it is ready. The sender limits its own clients' pending requests, which also bounds the submissions in flight here. Confined to the event loop. */
 final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
   private final ServerCall<ForwardRequest, ForwardResponse> call;
   private final EventExecutor loop;
@@ -52,7 +48,7 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
   @Override
   public void onMessage(ForwardRequest request) {
     if (end != null) {
-      return; // the call closes as soon as the earlier submissions are answered
+      return; // the call closes as soon as the earlier submissions have responses
     }
     underWay++;
     var unused =
@@ -68,10 +64,7 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
     endWhenAnswered(Status.OK);
   }
 
-  /**
-   * Ends the stream after answering what has arrived. The sender submits later requests again, at
-   * another node. Any thread.
-   */
+  /** Closes the stream after responding to the requests already received. The sender resubmits later requests to another node. Thread-safe. */
   void end(Status status) {
     loop.execute(() -> endWhenAnswered(status));
   }
@@ -100,7 +93,8 @@ final class ForwardCall extends ServerCall.Listener<ForwardRequest> {
           CommandCodec.fromProto(request.getSubmissions().getSubmissionsList());
       return submissions.submit(request.getShard(), decoded);
     } catch (RuntimeException e) {
-      // Only a node with another version or configuration sends this. It receives the reason.
+      // Only a node with a different version or configuration sends such a request. Return the
+      // reason to that node.
       return CompletableFuture.failedFuture(e);
     }
   }

@@ -20,11 +20,7 @@ import org.raftbroker.raft.command.CommandCodec;
 import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The submissions in progress at one peer for one shard. When the stream ends, for whatever reason,
- * all unanswered submissions fail and the stream cannot be used again. Any thread. Futures are
- * completed outside of the lock.
- */
+/** Forwards submissions to one peer for one shard. When the stream ends, for whatever reason, all in-flight submissions fail and the stream cannot be reused. Thread-safe. Futures are completed outside of the lock. */
 final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
   private final String peer;
   private final int shard;
@@ -55,7 +51,7 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
 
   void start() {
     call.start(this, new Metadata());
-    // Answers are small and never more than the pending calls, so flow control is not needed.
+    // Responses are small and never outnumber the pending calls, so flow control is not needed.
     call.request(Integer.MAX_VALUE);
   }
 
@@ -84,11 +80,12 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     return outcomes;
   }
 
-  /** Ends the stream. New calls fail at once, pending ones when the transport has ended it. */
+  /** Cancels the stream. New calls fail immediately, and in-flight calls fail when the transport has closed the stream. */
   void cancel(String why) {
     synchronized (this) {
       if (ended == null) {
-        // Now, before the transport reports the end: a cancelled call accepts no more messages.
+        // Set this before the transport reports the close, because a cancelled call accepts no more
+        // messages.
         ended = new PeerException("forwarding to peer " + peer + " ended: " + why);
       }
     }
@@ -102,7 +99,7 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
       answered = unanswered.remove(response.getCall());
     }
     if (answered == null) {
-      return; // it was already given up
+      return; // already abandoned
     }
     if (response.hasNoPublishes()) {
       answered.outcomes.completeExceptionally(BrokerException.of(response.getNoPublishes()));
@@ -133,7 +130,7 @@ final class ForwardStream extends ClientCall.Listener<ForwardResponse> {
     failed.forEach(call -> call.outcomes.completeExceptionally(failure));
   }
 
-  /** Starts the timer, unless it runs. One timer serves all calls; idle streams have none. */
+  /** Starts the timer, unless it is already running. One timer serves all calls; idle streams have none. */
   private void watch(long nanos) {
     if (!watching) {
       watching = true;

@@ -13,7 +13,7 @@ import org.raftbroker.engine.subscription.pattern.Matches;
 import org.raftbroker.proto.peer.LinkRequest;
 import org.raftbroker.proto.peer.LinkResponse;
 
-/** The receiving end of a peer's {@link LinkStream}. Only touched on the event loop. */
+/** The receiving end of a peer's {@link LinkStream}. Confined to the event loop. */
 final class LinkCall extends ServerCall.Listener<LinkRequest> {
   private final ServerCall<LinkRequest, LinkResponse> call;
   private final EventExecutor loop;
@@ -67,7 +67,7 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
     call.request(1);
   }
 
-  /** Any thread. */
+  /** Thread-safe. */
   private void send(LinkResponse.Builder frame) {
     loop.execute(
         () -> {
@@ -82,7 +82,7 @@ final class LinkCall extends ServerCall.Listener<LinkRequest> {
     end(Status.OK);
   }
 
-  /** Ends the stream. Any thread. */
+  /** Ends the stream. Thread-safe. */
   void end(Status status) {
     loop.execute(
         () -> {

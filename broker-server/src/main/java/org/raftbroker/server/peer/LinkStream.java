@@ -23,12 +23,9 @@ import org.raftbroker.proto.peer.LinkResponse;
 import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 
-/**
- * This node's links to one peer, on one stream. When the stream ends, all its links do. Any thread;
- * nothing blocks.
- */
+/** Multiplexes this node's links to one peer on a single stream. When the stream ends, all its links end. Thread-safe and non-blocking. */
 public final class LinkStream {
-  /** A read of a pattern waits 3 s for messages, and may then wait for the archive. */
+  /** A pattern read waits 3 s for messages, and may then wait for the archive. */
   private static final long MATCH_TIMEOUT_SECONDS = 7;
 
   private final String peer;
@@ -39,9 +36,9 @@ public final class LinkStream {
   private long lastKey;
   private @Nullable BrokerException ended;
 
-  /**
-   * @param call not started; null if the peer is unknown, so that each link ends at once
-   */
+  /** 
+ * @param call an unstarted call; null if the peer is unknown, so that each link ends immediately
+ */
   LinkStream(String peer, @Nullable ClientCall<LinkRequest, LinkResponse> call) {
     this.peer = peer;
     this.call = call;
@@ -52,7 +49,7 @@ public final class LinkStream {
       end("no way to it");
     } else {
       call.start(new Listener(), new Metadata());
-      // Each link limits what it is sent.
+      // Each link does its own flow control.
       call.request(Integer.MAX_VALUE);
     }
     return this;
@@ -82,7 +79,7 @@ public final class LinkStream {
     };
   }
 
-  /** Reads as {@link Matches#read} does; fails if the peer does not answer in time. */
+  /** Reads as {@link Matches#read} does; fails if the peer does not respond in time. */
   public CompletableFuture<MatchResponse> match(MatchRequest query) {
     CompletableFuture<MatchResponse> answer = new CompletableFuture<>();
     long key =

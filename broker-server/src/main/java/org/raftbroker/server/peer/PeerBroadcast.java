@@ -9,20 +9,15 @@ import org.raftbroker.message.NewMessage;
 import org.raftbroker.message.Subject;
 import org.raftbroker.proto.PublishRequest;
 
-/**
- * Delivers ephemeral messages to the current subscriptions of all nodes: directly on this node, and
- * in one hop on each other node. Any thread; nothing blocks.
- *
- * @param clock the time of the cluster, which says when a message was sent and when it expires
+/**  Delivers ephemeral messages to the current subscriptions of all nodes: directly on this node, and in one hop on each other node. Thread-safe and non-blocking.
+ * @param clock the cluster time, which determines when a message was sent and when it expires
  */
 public record PeerBroadcast(
     Delivery delivery, PatternDelivery patterns, PeerConnections peers, InstantSource clock) {
-  /**
-   * The result of a broadcast.
-   *
-   * @param subscriptions how many subscriptions received it, on all nodes that answered
-   * @param unreachableNodes how many other nodes did not answer in time
-   */
+  /**  The result of a broadcast.
+ * @param subscriptions how many subscriptions received it, on all nodes that responded
+ * @param unreachableNodes how many other nodes did not respond in time
+ */
   public record Reach(int subscriptions, int unreachableNodes) {
     private Reach plus(Reach other) {
       return new Reach(
@@ -30,7 +25,7 @@ public record PeerBroadcast(
     }
   }
 
-  /** Delivers a message on all nodes. Unreachable ones delay the future, but do not fail it. */
+  /** Delivers a message on all nodes. Unreachable nodes delay the future, but do not fail it. */
   public CompletableFuture<Reach> broadcast(NewMessage message) {
     PublishRequest hop =
         PublishRequest.newBuilder()

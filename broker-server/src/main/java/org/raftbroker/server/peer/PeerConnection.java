@@ -25,17 +25,14 @@ import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.server.transport.PortTls;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The connection to one peer. The first call opens it; after a break, the next call opens it again.
- * Calls never wait for an unreachable peer; they fail. Any thread.
- */
+/** The connection to one peer. The first call opens it; after a disconnect, the next call reconnects. Calls never wait for an unreachable peer; they fail fast. Thread-safe. */
 final class PeerConnection {
-  /** Room for a run of messages plus one more, each of the largest size, and their framing. */
+  /** Fits a maximum-size batch of messages, one more maximum-size message, and their framing. */
   private static final int MAX_ANSWER_BYTES = 32 << 20;
 
   private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
 
-  /** An idle connection is pinged after this time, and closed if it does not answer in time. */
+  /** An idle connection is pinged after this time, and closed if it does not respond in time. */
   private static final long KEEP_ALIVE_SECONDS = 10;
 
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 3;
@@ -106,7 +103,7 @@ final class PeerConnection {
       return new SimpleForwardingClientCall<>(channel.newCall(method, options)) {
         @Override
         public void start(Listener<A> listener, Metadata headers) {
-          credentials.addTo(headers); // for each call: the cluster's id may be known by now
+          credentials.addTo(headers); // per call, because the cluster ID may have become known
           super.start(listener, headers);
         }
       };
@@ -115,7 +112,7 @@ final class PeerConnection {
     }
   }
 
-  /** Calls a unary method. Fails if the answer does not arrive in time. */
+  /** Calls a unary method. Fails if the response does not arrive in time. */
   <Q, A> CompletableFuture<A> ask(MethodDescriptor<Q, A> method, Q query, CallOptions options) {
     CompletableFuture<A> answer = new CompletableFuture<>();
     ClientCalls.asyncUnaryCall(call(method, options), query, new Answered<>(answer));

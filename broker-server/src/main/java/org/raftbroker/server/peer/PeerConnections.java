@@ -38,12 +38,12 @@ import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.storage.Outcome;
 
-/** This node's connections to the other members. Any thread; nothing blocks. */
+/** This node's connections to the other members. Thread-safe and non-blocking. */
 public final class PeerConnections implements Peers, RemoteDispatchers {
-  /** For queries that a peer answers at once. */
+  /** The timeout for queries that a peer serves without waiting. */
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(1);
 
-  /** The peer answers within 5 s; the rest is for connecting. */
+  /** The peer responds within 5 s; the rest is for connecting. */
   private static final Duration AWAIT_MAP_TIMEOUT = Duration.ofSeconds(8);
 
   private final Membership membership;
@@ -98,7 +98,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
                     }));
   }
 
-  /** Passes on how many shards each replica knows of, before its answer is used. */
+  /** Registers a listener for the shard count in each replica response. The listener is called before the response is used. */
   public void reportShardsTo(IntConsumer listener) {
     shardCounts = listener;
   }
@@ -131,7 +131,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
     connectionById.values().forEach(PeerConnection::close);
   }
 
-  /** Returns the ids of all members except this one and those that have left. */
+  /** Returns the IDs of all members except this one and those that have left. */
   public List<String> peers() {
     return membership.members().stream()
         .filter(view -> view.presence() != Presence.LEFT)
@@ -168,7 +168,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         ANSWER_TIMEOUT);
   }
 
-  /** Asks for a newer cluster map. After a few seconds without one, returns the current one. */
+  /** Long-polls for a newer cluster map. Returns the current map if there is no change within a few seconds. */
   public CompletableFuture<MapVersion> awaitMap(String memberId, long afterVersion) {
     return ask(
         memberId,
@@ -177,10 +177,7 @@ public final class PeerConnections implements Peers, RemoteDispatchers {
         AWAIT_MAP_TIMEOUT);
   }
 
-  /**
-   * Asks as {@link #awaitMap} does, but waits for a connection. The last attempt to connect may
-   * have failed long ago, while the member was starting.
-   */
+  /** Like {@link #awaitMap}, but waits for a connection. The last attempt to connect may have failed long ago, while the member was starting. */
   public CompletableFuture<MapVersion> awaitMapOnceConnected(String memberId, long afterVersion) {
     return ask(
         memberId,

@@ -6,13 +6,9 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.tls.NodeCredentials;
 
-/**
- * A node's name, its cluster's id, and the settings that must be the same on all nodes. Each call
- * between nodes carries them, each in its own header, so that later versions can add others.
- *
- * @param shards with another number, a node would search subjects in the wrong shards
- * @param archiveMayDiffer whether the cluster is past the opening of its shards, so that the
- *     archive can be enabled one node at a time
+/**  A node's name, its cluster's ID, and the settings that must be the same on all nodes. Each call between nodes carries them, each in its own header, so that later versions can add others.
+ * @param shards the shard count; with a different count, a node would look for subjects in the wrong shards
+ * @param archiveMayDiffer whether the cluster has finished opening its shards, so that the archive can be enabled one node at a time
  */
 public record PeerCredentials(
     NodeCredentials node, int shards, boolean archive, BooleanSupplier archiveMayDiffer) {
@@ -29,7 +25,7 @@ public record PeerCredentials(
     return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
   }
 
-  /** Adds the headers of a call. */
+  /** Adds the credentials to a call's headers. */
   public void addTo(Metadata headers) {
     headers.put(NAME, node.name());
     headers.put(CLUSTER_ID, node.clusterId().get());
@@ -37,12 +33,12 @@ public record PeerCredentials(
     headers.put(ARCHIVE, Boolean.toString(archive));
   }
 
-  /** Records the cluster ID of a caller that has proved its name. */
+  /** Records the cluster ID of an authenticated caller. */
   public void recordCaller(String callerId, Metadata headers) {
     node.sightings().record(callerId, Objects.requireNonNullElse(headers.get(CLUSTER_ID), ""));
   }
 
-  /** Returns why the caller cannot be in one cluster with this node; null if it can. */
+  /** Returns why the caller cannot be in the same cluster as this node; null if it can. */
   public @Nullable String mismatch(String callerId, Metadata headers) {
     String clusterId = Objects.requireNonNullElse(headers.get(CLUSTER_ID), "");
     if (node.isForeign(clusterId)) {

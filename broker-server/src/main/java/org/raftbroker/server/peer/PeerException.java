@@ -1,11 +1,11 @@
 package org.raftbroker.server.peer;
 
-/** A peer refused a call, or its result is unknown. For log texts and retries. */
+/** Indicates that a peer rejected a call, or that the call's outcome is unknown. Used for logging and retries. */
 final class PeerException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   PeerException(String message) {
-    // Without a stack trace: this is normal whenever a node stops, and its origin does not matter.
+    // Omit the stack trace: this is normal whenever a node stops, and its origin does not matter.
     super(message, null, false, false);
   }
 }

@@ -9,7 +9,7 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.raftbroker.server.transport.EventLoops;
 import org.raftbroker.time.SystemScheduler;
 
-/** Follows subjects at other nodes, with one {@link ShardFeed} for each shard. Any thread. */
+/** Follows subjects on other nodes, with one {@link ShardFeed} per shard. Thread-safe. */
 public final class PeerFeeds implements Feeds {
   private static final Duration PERIOD = Duration.ofSeconds(1);
 

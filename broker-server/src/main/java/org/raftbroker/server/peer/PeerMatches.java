@@ -7,7 +7,7 @@ import org.raftbroker.proto.peer.MatchRequest;
 import org.raftbroker.proto.peer.MatchResponse;
 import org.raftbroker.raft.ReplicaDirectory;
 
-/** Reads patterns at the replicas of other nodes. Any thread; nothing blocks. */
+/** Reads pattern matches from remote replicas. Thread-safe and non-blocking. */
 public record PeerMatches(ReplicaDirectory directory, PeerConnections peers)
     implements PatternDelivery.Elsewhere {
   @Override

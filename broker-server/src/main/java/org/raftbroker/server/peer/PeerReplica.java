@@ -26,7 +26,7 @@ import org.raftbroker.storage.ShardReader.KnownSubject;
 
 /**
  * A peer's replica of a shard. Futures complete on the event loop of the connection. If the peer
- * does not answer, they fail within {@link PeerConfig#readTimeout}.
+ * does not respond, they fail within {@link PeerConfig#readTimeout}.
  */
 record PeerReplica(int shard, Function<ReplicaQuery, CompletableFuture<ReplicaResult>> peer)
     implements ShardQueries {

@@ -35,10 +35,7 @@ import org.raftbroker.server.transport.EventLoops;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The service for other nodes. Runs on event loops and never blocks. Its callers are checked before
- * they reach it.
- */
+/** The service for other nodes. Runs on event loops and never blocks. Callers are authenticated before they reach this service. */
 public final class PeerService {
   private static final Logger log = LoggerFactory.getLogger(PeerService.class);
 
@@ -52,7 +49,7 @@ public final class PeerService {
   private final Set<LinkCall> linked = ConcurrentHashMap.newKeySet();
   private final Set<ForwardCall> forwarding = ConcurrentHashMap.newKeySet();
 
-  /** Creates the service. Replicas that do not exist here refuse to answer. */
+  /** Creates the service. Queries for shards without a local replica are rejected. */
   public PeerService(
       ForwardedSubmissions submissions,
       List<? extends ShardQueries> replicas,
@@ -70,9 +67,9 @@ public final class PeerService {
     this.loops = loops;
   }
 
-  /** Returns the service without the check of its callers. */
+  /** Returns the service definition, without caller authentication. */
   public ServerServiceDefinition definition() {
-    // Bodies are passed on to the log. They refer to the received bytes instead of a copy.
+    // Bodies are passed on to the log. They alias the receive buffer to avoid a copy.
     MethodDescriptor<ForwardRequest, ForwardResponse> forward =
         PeerGrpc.getForwardMethod().toBuilder(
                 new AliasingMarshaller<>(ForwardRequest.getDefaultInstance()),
@@ -153,10 +150,7 @@ public final class PeerService {
                 });
   }
 
-  /**
-   * Ends the streams of links and of forwarded submissions because this node is stopping, the
-   * latter after their answers. Streams that follow subjects end with their subscriptions.
-   */
+  /** Closes the link and forward streams at shutdown. Forward streams first send their pending responses. Follow streams close when their subscriptions end. */
   public void endStreams() {
     Status stopping = Status.UNAVAILABLE.withDescription("this node is stopping");
     forwarding.forEach(call -> call.end(stopping));

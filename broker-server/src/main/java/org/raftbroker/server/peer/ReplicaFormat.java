@@ -30,7 +30,7 @@ import org.raftbroker.storage.MessageRange;
 import org.raftbroker.storage.ShardReader.KnownSubject;
 import org.raftbroker.storage.SubjectState;
 
-/** Encodes and decodes the answers of replicas for other nodes. Messages are sent as stored. */
+/** Encodes and decodes the responses of replicas for other nodes. Messages are sent as stored. */
 final class ReplicaFormat {
   private ReplicaFormat() {}
 
@@ -38,7 +38,7 @@ final class ReplicaFormat {
     return ReplicaResult.newBuilder().setRefusal(refusal.toProto()).build();
   }
 
-  /** Decodes a refusal. A reason that only newer versions know becomes a failed call. */
+  /** Decodes a rejection. A reason that only newer versions know becomes a failed call. */
   static RuntimeException refusal(PeerRefusal refusal) {
     for (Reason reason : Reason.values()) {
       if (reason.name().equals(refusal.getReason())) {

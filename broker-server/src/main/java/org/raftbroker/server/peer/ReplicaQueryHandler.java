@@ -16,14 +16,11 @@ import org.raftbroker.proto.peer.TimeQuery;
 import org.raftbroker.raft.ShardQueries;
 import org.raftbroker.raft.Shards;
 
-/**
- * Answers other nodes' queries from this node's replicas. A refusal by a replica is a normal
- * answer; the future only fails because of a defect. Any thread; nothing blocks.
- *
- * @param replicas by shard; those that do not exist refuse to answer
+/**  Serves other nodes' queries from this node's replicas. A rejection by a replica is a normal response; the future only fails because of a bug. Thread-safe and non-blocking.
+ * @param replicas the replicas, indexed by shard; missing replicas reject all queries
  */
 record ReplicaQueryHandler(List<? extends ShardQueries> replicas, Shards shards) {
-  /** Most bytes that one answer may use in memory here, whatever the peer asks for. */
+  /** Maximum size of one response in memory, regardless of the size that the peer requests. */
   private static final int MAX_READ_BYTES = 8 << 20;
 
   private static final int MAX_SUBJECTS = 1000;

@@ -23,29 +23,21 @@ import org.raftbroker.raft.ReplicaDirectory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Follows subjects of one shard at a replica on another node. All subjects share one stream, so
- * thousands of them use no more of that node's connections than one. If the stream ends, or is
- * silent for longer than a healthy replica ever is, all subjects resume at the next replica, each
- * from its next id. No message is lost or delivered twice.
- *
- * <p>Received messages are only kept in tails, whose size is limited, so they are accepted as fast
- * as they arrive.
- *
- * <p>Any thread. State is guarded by this. Receivers are called outside of the lock, on event
- * loops.
+/**  Follows subjects of one shard from a replica on another node. All subjects share one stream, so thousands of subjects use no more connection resources than a single subject. If the stream ends, or is silent for longer than a healthy replica ever is, all subjects resume on the next replica, each from its next ID. No message is lost or delivered twice. 
+ * <p>Received messages are only kept in tails, whose size is limited, so they are accepted as fast as they arrive. 
+ * <p>Thread-safe. State is guarded by this. Receivers are called outside of the lock, on event loops.
  */
 final class ShardFeed {
   private static final Logger log = LoggerFactory.getLogger(ShardFeed.class);
 
-  /** The time of three signs of life. */
+  /** Three heartbeat intervals. */
   private static final long MAX_SILENCE_NANOS =
       TimeUnit.MILLISECONDS.toNanos(3 * FollowCall.SIGN_OF_LIFE_MILLIS);
 
   private static final long FIRST_PAUSE_MILLIS = 20;
   private static final long MAX_PAUSE_MILLIS = 1_000;
 
-  /** How many frames may be on their way while one is processed. */
+  /** Maximum number of frames in flight while a frame is being processed. */
   private static final int FRAMES_AHEAD = 4;
 
   private final int shard;
@@ -66,7 +58,7 @@ final class ShardFeed {
     this.directory = directory;
     this.peers = peers;
     this.timer = timer;
-    // So that the nodes without a replica start at different ones.
+    // Spreads the nodes that have no replica across the available replicas.
     this.turn = peers.selfId().hashCode() + shard;
   }
 
@@ -84,7 +76,7 @@ final class ShardFeed {
     return followed;
   }
 
-  /** Leaves a replica that has not sent a sign of life in time. Call it about once a second. */
+  /** Fails over if the replica has not sent a heartbeat in time. Call about once per second. */
   void check() {
     Stream silent;
     synchronized (this) {
@@ -112,7 +104,7 @@ final class ShardFeed {
     }
   }
 
-  // -- called with the lock
+  // -- called with the lock held
 
   private void openUnlessPausing() {
     if (pausing || closed || followedByKey.isEmpty()) {
@@ -131,7 +123,7 @@ final class ShardFeed {
       return;
     }
     Stream opened = new Stream(member, call);
-    // Before start, because a call that fails immediately ends before start returns.
+    // Assign before start(), because a call that fails immediately closes before start() returns.
     stream = opened;
     call.start(opened, new Metadata());
     call.request(FRAMES_AHEAD);
@@ -159,7 +151,7 @@ final class ShardFeed {
               pauseMillis,
               TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException e) {
-      closed = true; // the event loops have ended, and the node's subscriptions with them
+      closed = true; // the event loops have shut down, and so have all subscriptions
     }
     pauseMillis = Math.min(2 * pauseMillis, MAX_PAUSE_MILLIS);
   }
@@ -168,7 +160,7 @@ final class ShardFeed {
 
   private synchronized void leave(Stream ended, String why) {
     if (stream != ended) {
-      return; // it was already left
+      return; // already failed over
     }
     stream = null;
     if (!closed && !followedByKey.isEmpty()) {
@@ -198,7 +190,7 @@ final class ShardFeed {
       }
     }
     if (followed == null) {
-      return; // a sign of life, or the subject was stopped meanwhile
+      return; // a heartbeat, or the subject is no longer followed
     }
     if (!messages.isEmpty()) {
       followed.follower.onMessages(messages);
@@ -207,7 +199,7 @@ final class ShardFeed {
     }
   }
 
-  /** One subject and the next id that it needs. */
+  /** One subject and the next ID that it needs. */
   private final class SubjectFeed implements Feed {
     private final long key;
     private final Subject subject;

@@ -30,11 +30,11 @@ import org.raftbroker.raft.ratis.StagedShards;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Restores shards from a backup target. One thread; blocks. */
+/** Restores shards from a backup target. Not thread-safe; blocks. */
 record BackupRestore(Repository repository, Consumer<String> progress) {
   private static final Logger log = LoggerFactory.getLogger(BackupRestore.class);
 
-  /** Returns what the backups offer for each shard; {@code until} is null for the latest point. */
+  /** Returns the recovery points available from the backups for each shard; {@code until} is null for the latest point. */
   List<ShardRecovery> offers(@Nullable Instant until, int firstShards) throws IOException {
     RestorePoint point = repository.point(until);
     Instant lost = until == null ? repository.timesWithoutManifest().higher(point.until()) : null;

@@ -42,8 +42,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Plans a disaster recovery, and stages this node's part of a plan. A restore, {@code
- * --recover-from-archive} and {@code --force-new-cluster} differ only in their sources. One thread
- * at a time; every method but {@link #progress} blocks.
+ * --recover-from-archive} and {@code --force-new-cluster} differ only in their sources. Not thread-safe; every method but {@link #progress} blocks.
  */
 public final class ClusterRecovery {
   private static final Logger log = LoggerFactory.getLogger(ClusterRecovery.class);
@@ -72,7 +71,7 @@ public final class ClusterRecovery {
     this.catalog = catalog;
   }
 
-  /** Returns what is being staged, for operators; null if nothing is. Any thread. */
+  /** Returns what is being staged, for operators; null if nothing is. Thread-safe. */
   public @Nullable String progress() {
     return progress;
   }
@@ -131,7 +130,7 @@ public final class ClusterRecovery {
     }
   }
 
-  /** Fails if a restore would take the databases from a running cluster. */
+  /** Fails if a restore would take over the databases of a running cluster. */
   void requireOriginalStopped() throws BackupException {
     if (catalog != null
         && !config.drill()
@@ -142,7 +141,7 @@ public final class ClusterRecovery {
     }
   }
 
-  /** Returns whether the catalog is known to have an earlier cluster. */
+  /** Returns whether the catalog is known to contain an earlier cluster's data. */
   boolean hasUsedDatabases() {
     try {
       return catalog != null && catalog.shard(0).isPresent();

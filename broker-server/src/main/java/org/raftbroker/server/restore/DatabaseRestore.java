@@ -32,14 +32,14 @@ import org.raftbroker.storage.postgres.RecoveryTables.Snapshot;
 
 /**
  * Restores shards from the catalog's subjects and from the {@link MetadataSnapshots}. Message
- * bodies stay in Cassandra. Writes to neither database. One thread; blocks.
+ * bodies stay in Cassandra. Writes to neither database. Not thread-safe; blocks.
  *
  * @param firstMap stands in for the cluster map if there is no snapshot, as under release 1.1
  */
 record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
   private static final int PAGE_SUBJECTS = 500;
 
-  /** Returns what the databases offer for each shard; empty if they have no cluster. */
+  /** Returns the recovery point available from the databases for each shard; empty if they contain no cluster. */
   List<ShardRecovery> offers() {
     if (catalog.shard(0).isEmpty()) {
       return List.of();
@@ -100,11 +100,11 @@ record DatabaseRestore(PostgresCatalog catalog, ClusterMap firstMap) {
       }
     }
     while (!replica.view().searchingGroups().isEmpty()) {
-      replica.apply(new Command.Expire(1)); // continues the groups' search for work
+      replica.apply(new Command.Expire(1)); // advances the groups' scan for pending work
     }
   }
 
-  /** Completes a snapshot's first page with what the catalog of release 1.1 knows. */
+  /** Completes a snapshot's first page with the data available in a release 1.1 catalog. */
   private LogMetadataPage header(@Nullable LogMetadataPage saved, HashRange range) {
     LogMetadataPage.Builder header =
         saved != null

@@ -17,11 +17,7 @@ import org.raftbroker.storage.postgres.RecoveryTables;
 import org.raftbroker.time.BackgroundTask;
 import org.raftbroker.time.Scheduler;
 
-/**
- * Saves what the catalog's subjects lack for a recovery: groups, cursors, dead letters, retention
- * policies and the cluster map with its access policy. Each node does this for the shards that it
- * leads, and sends heartbeats for them.
- */
+/** Saves the metadata that a recovery needs in addition to the catalog's subjects: groups, cursors, dead letters, retention policies and the cluster map with its access policy. Each node does this for the shards that it leads, and sends heartbeats for them. */
 public final class MetadataSnapshots {
   static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(20);
 
@@ -39,7 +35,7 @@ public final class MetadataSnapshots {
   private final Supplier<String> archiveId;
   private final LongSupplier clockMillis;
 
-  // Only touched by the snapshot task.
+  // Confined to the snapshot task.
   private long dueNanos = System.nanoTime();
 
   public MetadataSnapshots(

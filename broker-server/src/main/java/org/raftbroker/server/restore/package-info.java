@@ -1,4 +1,4 @@
-/** Fills the first replicas of a new cluster from a backup. */
+/** Restores a new cluster's initial replicas from a backup. */
 @NullMarked
 package org.raftbroker.server.restore;
 

@@ -37,7 +37,7 @@ import org.raftbroker.storage.Outcome;
  * starts a trace: publishers decide which messages are traced. All spans of a message are children
  * of the span in its headers, which do not change.
  *
- * <p>Creating a span never blocks: it is queued, or dropped if the queue is full. Any thread.
+ * <p>Creating a span never blocks: it is queued, or dropped if the queue is full. Thread-safe.
  */
 public final class Tracing implements MessageTracer, AutoCloseable {
   private static final String CONTEXT_HEADER = "traceparent";
@@ -77,7 +77,8 @@ public final class Tracing implements MessageTracer, AutoCloseable {
         SdkTracerProvider.builder()
             .setResource(Resource.create(node))
             .setSampler(Sampler.parentBased(Sampler.alwaysOff()))
-            // It drops spans while 2048 wait, so an unreachable collector uses no more memory.
+            // Spans are dropped once 2048 are queued, so memory stays bounded if the collector is
+            // unreachable.
             .addSpanProcessor(
                 BatchSpanProcessor.builder(exporter).setScheduleDelay(SEND_EVERY).build())
             .build();

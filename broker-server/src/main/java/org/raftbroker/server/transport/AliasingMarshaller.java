@@ -23,7 +23,7 @@ public final class AliasingMarshaller<T extends Message> implements Marshaller<T
   private final Parser<T> parser;
   private final Marshaller<T> writer;
 
-  @SuppressWarnings("unchecked") // a message's parser parses messages of its class
+  @SuppressWarnings("unchecked") // a message's parser returns the same message type
   public AliasingMarshaller(T prototype) {
     this.parser = (Parser<T>) prototype.getParserForType();
     this.writer = ProtoUtils.marshaller(prototype);
@@ -62,7 +62,7 @@ public final class AliasingMarshaller<T extends Message> implements Marshaller<T
   /** Parses a message that refers to {@code bytes}, which must not change afterwards. */
   public static <T> T parse(Parser<T> parser, byte[] bytes) throws InvalidProtocolBufferException {
     ByteString whole = UnsafeByteOperations.unsafeWrap(bytes);
-    // Only the input of an immutable ByteString avoids copies; that of a byte[] always copies.
+    // Aliasing works only with an immutable ByteString; a stream over a byte[] always copies.
     CodedInputStream in = whole.newCodedInput();
     in.enableAliasing(true);
     T message = parser.parseFrom(in);

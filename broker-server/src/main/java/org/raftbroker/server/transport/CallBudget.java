@@ -27,13 +27,8 @@ import org.raftbroker.server.transport.MeteredConnection.Share;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Limits the memory that the open calls of a gRPC port keep, whatever their methods. Over the
- * limit, the client that keeps the most loses calls. Refusing new calls instead would let one
- * client lock out the others, and a refused call keeps its memory until the client ends it, too.
- *
- * <p>It is a handler of the port's own channel, which receives each accepted connection. Any
- * thread.
+/**  Limits the memory retained by all open calls on a gRPC port. Above the limit, calls of the client that retains the most are cancelled. Rejecting new calls instead would let one client lock out the others, and a rejected call also retains memory until the client closes it. 
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class CallBudget extends ChannelInboundHandlerAdapter {
@@ -75,11 +70,9 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     return responses.bytes();
   }
 
-  /**
-   * Makes a server report its calls. Its port must have this handler.
-   *
-   * @param maxResets how many streams a client's connection may reset within 10 s
-   */
+  /**  Configures a server to report its calls. This handler must be installed on the server's listening channel.
+ * @param maxResets how many streams a client's connection may reset within 10 s
+ */
   public void watch(NettyServerBuilder server, int maxResets) {
     server.addStreamTracerFactory(
         new ServerStreamTracer.Factory() {
@@ -102,7 +95,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
         });
   }
 
-  /** Charges a connection to the proxy that has opened it. On the connection's event loop. */
+  /** Charges a connection to the proxy that has opened it. Must be called on the connection's event loop. */
   public static void chargeToProxy(Attributes transport, String proxy) {
     MeteredConnection connection = MeteredConnection.of(transport);
     connection.authenticate(proxy);
@@ -133,7 +126,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     return bytes.get() > maxBytes;
   }
 
-  /** Frees memory if the limit is exceeded. On an event loop, but not inside a handler's call. */
+  /** Frees memory if the limit is exceeded. Must be called on an event loop, but not inside a handler's call. */
   void enforce() {
     while (isExceeded() && (!isHandedOff.get() || bytes.get() > urgentBytes)) {
       List<Share> all =
@@ -172,7 +165,7 @@ public final class CallBudget extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Sheds this loop's shares by rank, until enough is free to make the search for them rare. */
+  /** Sheds this loop's shares in rank order, and frees enough memory that this search rarely has to run. */
   private void shed(List<Share> shares) {
     long target = bytes.get() - sum(shares) / SHED_FRACTION;
     for (Share share :

@@ -22,12 +22,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Limits the number of open connections of a port. At the limit, a new connection replaces one of
- * the {@link ConnectionOwner} that has the most, so no client can lock out another.
- *
- * <p>It is a handler of the port's own channel, which receives each accepted connection. Any
- * thread.
+/**  Limits the number of open connections of a port. At the limit, a new connection evicts a connection of the {@link ConnectionOwner} that has the most, so no client can lock out another. 
+ * <p>Installed as a handler on the listening channel, where it sees each accepted connection. Thread-safe.
  */
 @ChannelHandler.Sharable
 public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
@@ -39,7 +35,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
    */
   private static final int UNAUTHENTICATED_FRACTION = 8;
 
-  /** An idle connection needs 7 KiB of heap: together, they need up to an eighth of it. */
+  /** The heap required per allowed connection. An idle connection uses 7 KiB, so idle connections use at most an eighth of the heap. */
   private static final int HEAP_BYTES_OF_ONE = 64 * 1024;
 
   private final int maxConnections;
@@ -63,10 +59,11 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     this.isIdle = isIdle;
   }
 
-  /** Returns a limit that fits the heap and half of the files that this process may open. */
+  /** Returns a limit that fits the heap and half of the process's file descriptor limit. */
   public static ConnectionLimit ofThisProcess(Predicate<Channel> isIdle) {
     long byHeap = Runtime.getRuntime().maxMemory() / HEAP_BYTES_OF_ONE;
-    // The store, the log and other nodes need the other half: without files, a shard stops.
+    // The store, the log and peer connections need the other half: a shard stops if it runs out of
+    // file descriptors.
     long byFiles =
         ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system
             ? system.getMaxFileDescriptorCount() / 2
@@ -113,7 +110,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     List<Channel> unauthenticated =
         open.stream().filter(each -> !ConnectionOwner.of(each).isAuthenticated()).toList();
     if (unauthenticated.size() > maxConnections / UNAUTHENTICATED_FRACTION) {
-      return ofLargestOwner(unauthenticated).get(0); // a newer one may be about to authenticate
+      return ofLargestOwner(unauthenticated).get(0); // a newer connection may be authenticating
     }
     List<Channel> candidates = ofLargestOwner(open);
     return candidates.stream()
@@ -122,9 +119,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
         .orElse(candidates.get(candidates.size() - 1));
   }
 
-  /**
-   * Returns the connections of the owner with the most. In a tie, the oldest connection decides.
-   */
+  /** Returns the connections of the owner with the most connections. Ties are broken by the oldest connection. */
   private static List<Channel> ofLargestOwner(Collection<Channel> connections) {
     return Collections.max(
         connections.stream()
@@ -141,11 +136,11 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /** Tells a client to open a new connection, and closes this one after its calls. */
+  /** Asks a client to reconnect, and closes its current connection once the calls have finished. */
   public synchronized void close(@Nullable SocketAddress client) {
     for (Channel connection : open) {
       if (Objects.equals(connection.remoteAddress(), client)) {
-        // Later, so that the answer to the current call goes first.
+        // Deferred, so that the response to the current call is sent first.
         connection
             .eventLoop()
             .execute(
@@ -161,7 +156,7 @@ public final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     return open.size();
   }
 
-  /** Returns how many connections have been closed because of the limit since the start. */
+  /** Returns how many connections have been closed because of the limit since startup. */
   public long refused() {
     return refused.sum();
   }

@@ -11,7 +11,7 @@ import java.net.InetSocketAddress;
 record ConnectionOwner(String name, boolean isAuthenticated) {
   private static final AttributeKey<ConnectionOwner> KEY = AttributeKey.valueOf("raftbroker-owner");
 
-  /** Returns the owner of a connection. Any thread. */
+  /** Returns the owner of a connection. Thread-safe. */
   static ConnectionOwner of(Channel connection) {
     var owner = connection.attr(KEY);
     if (owner.get() == null) {

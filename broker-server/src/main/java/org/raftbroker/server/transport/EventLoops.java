@@ -61,7 +61,7 @@ public final class EventLoops {
         }
       };
 
-  /** Uses epoll if the system has it. The threads start with the first connection. */
+  /** Uses epoll if it is available. The threads start with the first connection. */
   public EventLoops(int count) {
     boolean epoll = Epoll.isAvailable();
     IoHandlerFactory io = epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
@@ -70,7 +70,7 @@ public final class EventLoops {
     this.clientChannel = epoll ? EpollSocketChannel.class : NioSocketChannel.class;
   }
 
-  /** Makes a server's handlers run on these loops; {@code ofPort} see each new connection. */
+  /** Makes a server's handlers run on these loops; the {@code ofPort} handlers see each new connection. */
   public NettyServerBuilder serve(NettyServerBuilder server, ChannelHandler... ofPort) {
     return server
         .channelFactory(
@@ -102,7 +102,7 @@ public final class EventLoops {
     return scheduler.get();
   }
 
-  /** Returns an executor that runs tasks on the calling thread's loop, in a client's turns. */
+  /** Returns an executor that runs tasks on the calling thread's loop, when the given client is scheduled. */
   public Executor executorFor(String client) {
     EventExecutor loop = current();
     return task -> loop.execute(() -> scheduler().submit(client, task));
@@ -113,7 +113,7 @@ public final class EventLoops {
     return group.next();
   }
 
-  /** Ends the threads. Waits at most {@code bound} for running tasks. */
+  /** Shuts down the threads. Waits at most {@code bound} for running tasks. */
   public void close(Duration bound) {
     group
         .shutdownGracefully(0, bound.toMillis(), TimeUnit.MILLISECONDS)

@@ -129,7 +129,7 @@ public final class FairScheduler {
   }
 
   private void chargeWaste(Account account, long wasted, long now) {
-    // The cap keeps one task that met a garbage collection pause from suspending its client.
+    // The cap keeps one task that hit a garbage collection pause from suspending its client.
     long debt =
         Math.max(0, account.wasteRepaidAtNanos - now)
             + Math.min(wasted * WASTE_FRACTION, WASTE_WINDOW_NANOS);

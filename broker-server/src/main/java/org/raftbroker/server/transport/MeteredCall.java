@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class MeteredCall {
   private static final Context.Key<Tracer> CURRENT = Context.key("raftbroker-metered-call");
 
-  // Estimates of the objects of gRPC, Netty and a handler.
+  // Estimated sizes of the gRPC, Netty and handler objects.
   private static final long CALL_BYTES = 4 << 10;
   private static final long FRAME_BYTES = 256;
   private static final long SHARD_BYTES = 2 << 10;
@@ -107,7 +107,7 @@ public final class MeteredCall {
     recount();
   }
 
-  /** Counts a poll or a link for each shard, which wildcard subscriptions and workers keep. */
+  /** Accounts for the per-shard poll or link that wildcard subscriptions and workers retain. */
   public void spanShards(int shards) {
     shardBytes = (shards - 1) * SHARD_BYTES;
     recount();
@@ -130,14 +130,15 @@ public final class MeteredCall {
     return reservation;
   }
 
-  /** Returns the memory of the unread responses after another one of this size is sent. */
+  /** Returns the memory that unread responses would use after sending another response of this size. */
   public long unreadBytesAfter(long size) {
     return unreadBytes() + PREFIX_BYTES + size + FRAME_BYTES;
   }
 
   private long unreadBytes() {
     if (!ended) {
-      // Netty does not expose a stream's queue, but each byte that leaves it uses up window.
+      // Netty does not expose a stream's queue, but each byte that leaves it consumes flow-control
+      // window.
       responses.removeUpTo(windowUpdates + connection.windowDecrease(stream));
     }
     return responses.bytes();
@@ -245,7 +246,8 @@ public final class MeteredCall {
       if (sender.connection.loop().inEventLoop()) {
         sender.onResponse(wireBytes);
       } else {
-        sender.connection.loop().execute(() -> sender.onResponse(wireBytes)); // the health service
+        // for the health service
+        sender.connection.loop().execute(() -> sender.onResponse(wireBytes));
       }
     }
   }

@@ -171,7 +171,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
     }
   }
 
-  /** Starts to count calls. Call it after the HTTP/2 preface, before the first call. */
+  /** Starts metering calls. Call it after the HTTP/2 preface, before the first call. */
   void meterCalls(int maxResets) {
     Http2ConnectionHandler http2 = channel.pipeline().get(Http2ConnectionHandler.class);
     frames = new Frames(http2, maxResets);
@@ -197,7 +197,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
             });
   }
 
-  /** Closes the connection without its handlers, which would wait for its calls. */
+  /** Closes the connection, bypassing its handlers, which would wait for its calls. */
   private void abort() {
     releaseAll();
     channel.unsafe().close(channel.voidPromise());
@@ -235,11 +235,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
       return budget.responses().open(flow);
     }
 
-    /**
-     * Returns a number that is highest for the share that its client should lose first: the
-     * largest, or the oldest unauthenticated connection, since a new one may be about to
-     * authenticate.
-     */
+    /** Returns the shedding priority. It is highest for the largest share, or the oldest unauthenticated connection, since a new connection may be about to authenticate. */
     long rank() {
       return owner == unauthenticated ? -acceptedNanos : bytes;
     }
@@ -311,7 +307,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
       this.maxResets = maxResets;
     }
 
-    /** Cancels a call towards gRPC, as if the client had done it, and towards the client. */
+    /** Cancels a call on both sides: in gRPC, as if the client had cancelled it, and at the client. */
     void cancel(Http2Stream stream) {
       if (stream.state() == Http2Stream.State.CLOSED) {
         return;
@@ -324,7 +320,7 @@ final class MeteredConnection extends ChannelDuplexHandler {
       }
       var unused =
           http2.resetStream(context, stream.id(), Http2Error.CANCEL.code(), context.newPromise());
-      stream.close(); // now, and not only when the client has read the frame
+      stream.close(); // do not wait for the client to read the frame
       context.flush();
     }
 
@@ -364,13 +360,13 @@ final class MeteredConnection extends ChannelDuplexHandler {
         return data.readableBytes() + padding;
       }
       call.onData(data.readableBytes());
-      // Without a copy, one waiting byte would keep the whole buffer of its read.
+      // Without a copy, a single buffered byte would retain the entire read buffer.
       ByteBuf copy = context.alloc().buffer(data.readableBytes());
       try {
         return super.onDataRead(context, stream, copy.writeBytes(data), padding, last);
       } finally {
         copy.release();
-        budget.enforce(); // not only after the read, which may have many compressed requests
+        budget.enforce(); // per frame, because one read may contain many compressed requests
       }
     }
 

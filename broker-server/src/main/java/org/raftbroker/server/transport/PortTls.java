@@ -14,7 +14,7 @@ import org.raftbroker.tls.NodeCredentials;
 public final class PortTls {
   private PortTls() {}
 
-  /** Returns the context of the gRPC port. A client with a token needs no certificate. */
+  /** Returns the TLS context of the gRPC port. A client with a token needs no certificate. */
   public static SslContext grpc(NodeCertificates certificates) {
     return build(
         GrpcSslContexts.configure(SslContextBuilder.forServer(certificates.own()))
@@ -22,14 +22,12 @@ public final class PortTls {
             .clientAuth(ClientAuth.OPTIONAL));
   }
 
-  /**
-   * Returns the context of the HTTP port. It asks for no certificate: browsers would show a dialog.
-   */
+  /** Returns the TLS context of the HTTP port. It does not request a client certificate, because browsers would show a dialog. */
   public static SslContext http(NodeCertificates certificates) {
     return build(SslContextBuilder.forServer(certificates.own()));
   }
 
-  /** Returns a channel on which this node and another one identify each other. */
+  /** Returns a mutually authenticated channel to a peer. */
   public static NettyChannelBuilder toPeer(NodeCredentials own, String id, Address address) {
     NodeCertificates certificates = own.certificates();
     return certificates == null
@@ -37,9 +35,7 @@ public final class PortTls {
         : to(address).sslContext(build(expecting(id, certificates).keyManager(certificates.own())));
   }
 
-  /**
-   * Returns a channel to this node itself. It has no certificate, and so none of a node's rights.
-   */
+  /** Returns a channel to this node itself. It presents no client certificate, and so has no node privileges. */
   public static NettyChannelBuilder toSelf(NodeCredentials own, Address address) {
     NodeCertificates certificates = own.certificates();
     return certificates == null

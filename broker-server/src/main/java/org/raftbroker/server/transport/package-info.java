@@ -1,8 +1,4 @@
-/**
- * What the gRPC server and the connections to other nodes have in common: the event loops for all
- * traffic, the limit of connections, and a marshaller that does not copy bodies. Depends on Netty,
- * gRPC and protobuf, but on nothing of the broker.
- */
+/** Transport code shared by the gRPC server and the peer connections: the event loops for all traffic, the connection limit, and a marshaller that does not copy bodies. Depends on Netty, gRPC and protobuf, but not on broker code. */
 @NullMarked
 package org.raftbroker.server.transport;
 

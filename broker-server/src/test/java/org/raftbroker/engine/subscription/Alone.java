@@ -1,6 +1,6 @@
 package org.raftbroker.engine.subscription;
 
-/** What delivery needs of other nodes, for a node that is alone. */
+/** Stubs for the peer dependencies of delivery, for single-node tests. */
 public final class Alone {
   public static final Feeds FEEDS =
       (shard, subject, fromId, follower) -> {

@@ -62,7 +62,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void newSubscriptionGetsWhatIsPublishedAfterItAndNothingBefore() {
+  void newSubscriptionReceivesOnlyLaterMessages() {
     publish(ORDERS, 3);
 
     ReceivingClient client =
@@ -74,7 +74,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void earliestGetsEverything() {
+  void earliestDeliversAllMessages() {
     publish(ORDERS, 1000);
 
     ReceivingClient client =
@@ -86,12 +86,9 @@ final class CursorDeliveryTest {
     assertThat(client.ids()).isEqualTo(ids(1, 1010));
   }
 
-  /**
-   * In the past, such subscriptions used all threads for reads, and the local store could not be
-   * read any more.
-   */
+  /** Regression test: such subscriptions occupied all read threads, which blocked reads from the local store. */
   @Test
-  void subscriptionsThatWaitForTheArchiveDoNotHoldUpOthers() {
+  void subscriptionsWaitingForTheArchiveDoNotBlockOthers() {
     publish(ORDERS, 5);
     publish(INVOICES, 5);
     shard.hang(ORDERS);
@@ -106,7 +103,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void fromIdBeginsThere() {
+  void fromIdStartsAtThatId() {
     publish(ORDERS, 10);
 
     ReceivingClient client =
@@ -130,7 +127,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void fromTimeBeginsWithTheFirstMessageAcceptedThenOrLater() {
+  void fromTimeStartsAtTheFirstMessageAtOrAfterThatTime() {
     publish(ORDERS, 2);
     nowMillis.addAndGet(1000);
     publish(ORDERS, 2);
@@ -152,7 +149,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void nothingIsSentBeforeWhoeverWaitsForTheSubscriptionHasSeenIt() {
+  void sendsNothingBeforeTheCallerReceivesTheSubscription() {
     publish(ORDERS, 5);
     var client = ReceivingClient.fast(loop);
     CountDownLatch busy = loop.hold();
@@ -168,7 +165,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void subjectsOfOneEntryAreKeptApart() {
+  void separatesSubjectsWithinOneEntry() {
     ReceivingClient orders =
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
     ReceivingClient invoices =
@@ -210,7 +207,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void expiredMessagesAreNotDeliveredFromTheTailNorFromTheStore() {
+  void skipsExpiredMessagesInTailAndStore() {
     var slow = new ReceivingClient(loop, 1).subscribe(delivery, ORDERS, new Start.New());
     publish(ORDERS, 1);
     publishExpiring(ORDERS, 5);
@@ -250,7 +247,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void stalledSubscriptionsHoldNothingAndLoseNothing() {
+  void stalledSubscriptionsRetainNoMemoryAndLoseNoMessages() {
     delivery.close();
     delivery = delivery(config(256 * KIB, 128 * KIB, 64 * KIB), InstantSource.system());
     List<ReceivingClient> clients = new ArrayList<>();
@@ -290,7 +287,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void theFurthestBehindAreKnownAndSinceWhen() {
+  void reportsTheMostLaggingSubscriptionsAndTheirLagTime() {
     publish(ORDERS, 10);
     nowMillis.set(2_000_000);
     ReceivingClient fast =
@@ -319,7 +316,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void cutSubscriptionResumesFromTheNextId() {
+  void disconnectedSubscriptionResumesFromTheNextId() {
     ReceivingClient before =
         new ReceivingClient(loop, 3).subscribe(delivery, ORDERS, new Start.New());
     publish(ORDERS, 10);
@@ -336,7 +333,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void messageThatComesWhenTheRunHasJustLookedForMoreIsNotOverlooked() {
+  void deliversMessageThatRacesWithTheEndOfARun() {
     ReceivingClient client =
         ReceivingClient.fast(loop)
             .atFirstFlush(() -> publish(ORDERS, 1))
@@ -349,7 +346,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void oneLongRunLeavesRoomForOtherTasksOfTheEventLoop() {
+  void longRunYieldsToOtherEventLoopTasks() {
     var client = new ReceivingClient(loop, 0).subscribe(delivery, ORDERS, new Start.New());
     shard.publish(Collections.nCopies(5000, message(ORDERS, 10))).join();
     loop.call(() -> null);
@@ -367,7 +364,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void progressComesOnceEverythingWasSentAndThenAgainAndAgain() {
+  void sendsProgressAfterCatchingUpAndThenPeriodically() {
     delivery.close();
     delivery =
         delivery(
@@ -395,7 +392,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void progressOfASubscriptionPastTheHeadNamesTheHead() {
+  void progressReportsTheHeadForASubscriptionPastTheHead() {
     publish(ORDERS, 3);
 
     ReceivingClient client =
@@ -406,7 +403,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void snapshotThatSkipsMessagesSendsSubscriptionsToTheStore() {
+  void subscriptionsReadFromTheStoreAfterASnapshotSkipsMessages() {
     ReceivingClient client =
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
     publish(ORDERS, 3);
@@ -422,7 +419,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void replicaThatIsRebuiltRepeatsNothingAndSendsThoseBehindElsewhere(@TempDir Path other) {
+  void rebuiltReplicaSendsNoDuplicatesAndRedirectsLaggingSubscriptions(@TempDir Path other) {
     delivery.close();
     delivery = delivery(config(64 * KIB, 64 * KIB, 64 * KIB), InstantSource.system());
     ReceivingClient upToDate =
@@ -445,7 +442,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void broadcastReachesThoseThatAreReady() {
+  void broadcastReachesReadySubscriptions() {
     ReceivingClient ready = ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
     var stalled = new ReceivingClient(loop, 1).subscribe(delivery, ORDERS, new Start.New());
     ReceivingClient other =
@@ -467,7 +464,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void broadcastsThatAnEventLoopCannotKeepUpWithAreMissedNotPiledUp() {
+  void dropsBroadcastsWhenTheEventLoopFallsBehind() {
     ReceivingClient client =
         ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
     byte[] frame = new byte[1024 * KIB];
@@ -482,7 +479,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void endAllEndsEverySubscriptionAndEachLaterOne() {
+  void endAllEndsCurrentAndFutureSubscriptions() {
     ReceivingClient first = ReceivingClient.fast(loop).subscribe(delivery, ORDERS, new Start.New());
     var second = new ReceivingClient(loop, 0).subscribe(delivery, INVOICES, new Start.New());
     var reason = new BrokerException(Reason.SHUTTING_DOWN, "this node is stopping");
@@ -502,7 +499,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void storeThatFailsEndsTheStreamAndSaysWhereToGo() {
+  void storeFailureEndsTheStreamWithAFailoverHint() {
     publish(ORDERS, 100);
     var client = new ReceivingClient(loop, 1).subscribe(delivery, ORDERS, new Start.Earliest());
     client.awaitReceived(1);
@@ -517,7 +514,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void subscriptionThatCannotBePutInPlaceFailsAndLeavesNothing() {
+  void failedSubscribeLeaksNoState() {
     shard.close();
 
     CompletableFuture<Subscription> inPlace =
@@ -528,7 +525,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void tailIsThereForAsLongAsSomebodyListens() {
+  void tailExistsWhileItHasSubscribers() {
     publish(ORDERS, 10);
     assertThat(delivery.tailBytes()).isZero();
 
@@ -547,7 +544,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void tenThousandSubscriptionsThatComeAndGoLeaveNothing() {
+  void tenThousandShortLivedSubscriptionsLeakNoState() {
     int cycles = 10_000;
     var publishing = new Publishing();
     publishing.start();
@@ -578,7 +575,7 @@ final class CursorDeliveryTest {
   }
 
   @Test
-  void subscriptionsOfAnEventLoopThatHasEndedAreForgotten() {
+  void removesSubscriptionsOfATerminatedEventLoop() {
     EventLoop other = new EventLoop();
     ReceivingClient.fast(other).subscribe(delivery, ORDERS, new Start.New());
     ReceivingClient client =

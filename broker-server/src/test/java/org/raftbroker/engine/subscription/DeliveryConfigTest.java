@@ -40,7 +40,7 @@ final class DeliveryConfigTest {
           tailBytes        | 255KiB  | 256KiB to 16GiB
           tailBytes        | 17GiB   | 256KiB to 16GiB
           """)
-  void valuesOutOfBoundsAreRefusedByName(String key, String value, String bounds) {
+  void outOfRangeErrorsNameTheKey(String key, String value, String bounds) {
     assertThatThrownBy(() -> read("delivery:\n  " + key + ": " + value + "\n"))
         .isInstanceOf(ConfigException.class)
         .hasMessageContaining("delivery." + key + " is \"" + value + "\"")

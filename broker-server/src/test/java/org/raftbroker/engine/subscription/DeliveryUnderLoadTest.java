@@ -31,11 +31,7 @@ import org.raftbroker.server.FixedShards;
 import org.raftbroker.server.ReplicaOfOne;
 import org.raftbroker.time.SystemScheduler;
 
-/**
- * One thread publishes, reserves ids and lets the replica skip ahead. Meanwhile subscriptions
- * start, stall, read in bursts, are cut and resume. The tails are so small that subscriptions often
- * change between tail and store. Each must receive every message once and in order.
- */
+/** One thread publishes, reserves IDs and lets the replica skip ahead. Meanwhile subscriptions start, stall, read in bursts, are disconnected and resume. The tails are so small that subscriptions often switch between tail and store. Each must receive every message exactly once and in order. */
 @Timeout(180)
 @Tag("integration")
 final class DeliveryUnderLoadTest {
@@ -103,7 +99,7 @@ final class DeliveryUnderLoadTest {
     }
   }
 
-  /** Submits one entry after the other, so that it knows the ids in advance. */
+  /** Submits entries sequentially, so that it knows the IDs in advance. */
   private static final class Publisher extends Thread {
     private final ReplicaOfOne shard;
     private final Random random;
@@ -112,7 +108,7 @@ final class DeliveryUnderLoadTest {
     private final Map<Subject, List<Long>> idsBySubject = new HashMap<>();
     private final Map<Subject, Progress> progressBySubject = new HashMap<>();
 
-    /** The highest ids so far of a subject; any thread. */
+    /** A subject's highest IDs so far. Thread-safe. */
     private static final class Progress {
       private final AtomicLong asked = new AtomicLong();
       private final AtomicLong acknowledged = new AtomicLong();
@@ -221,7 +217,7 @@ final class DeliveryUnderLoadTest {
       long last = client().lastId();
       if (last != 0 && random.nextInt(100) == 0) {
         cut();
-        // More messages may have arrived before the cut.
+        // More messages may have arrived before the disconnect.
         Start next = new Start.FromId(client().lastId() + 1);
         clients.add(
             new ReceivingClient(loop, random.nextInt(50))

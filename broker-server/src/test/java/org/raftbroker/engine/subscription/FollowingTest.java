@@ -69,7 +69,7 @@ final class FollowingTest {
   }
 
   @Test
-  void subscriptionsOfEveryKindGetWhatAReplicaElsewhereHas() {
+  void allSubscriptionKindsReadFromARemoteReplica() {
     publish(ORDERS, 10);
 
     ReceivingClient all = subscribe(ORDERS, new Start.Earliest());
@@ -92,7 +92,7 @@ final class FollowingTest {
   }
 
   @Test
-  void whenTheFollowedNodeEndsItGoesOnAtTheNextOne() {
+  void failsOverWhenTheFollowedNodeStops() {
     ReceivingClient client = subscribe(ORDERS, new Start.New());
     publish(ORDERS, 100);
     client.awaitReceived(100);
@@ -106,7 +106,7 @@ final class FollowingTest {
   }
 
   @Test
-  void replicaThatHasLostItsLeaderIsLeftForOneThatHasNot() {
+  void failsOverFromAReplicaWithoutALeader() {
     ReceivingClient client = subscribe(ORDERS, new Start.New());
     publish(ORDERS, 1);
     client.awaitReceived(1);
@@ -131,7 +131,7 @@ final class FollowingTest {
   }
 
   @Test
-  void reservedIdsAreLearntWithoutAMessage() {
+  void propagatesReservedIdsWithoutAMessage() {
     ReceivingClient client =
         ReceivingClient.fast(loop).subscribe(outside.delivery, ORDERS, new Start.New(), true);
     for (TestNode node : List.of(first, second)) {
@@ -165,7 +165,7 @@ final class FollowingTest {
   }
 
   @Test
-  void replicaThatBeginsAndCeasesToServeLosesAndRepeatsNothing() {
+  void switchingBetweenLocalAndRemoteReplicaCausesNoGapsOrDuplicates() {
     long seed = new Random().nextLong();
     Random random = new Random(seed);
     ReceivingClient client = subscribe(ORDERS, new Start.New());
@@ -199,7 +199,7 @@ final class FollowingTest {
   }
 
   @Test
-  void questionsAreAnsweredAsByAReplicaOfItsOwn() {
+  void remoteQueriesMatchLocalQueries() {
     publish(ORDERS, 5);
     Shard shard = outside.shards.of(ORDERS);
     for (TestNode node : List.of(first, second)) {
@@ -234,7 +234,7 @@ final class FollowingTest {
   }
 
   @Test
-  void readsGoOnAtTheOtherReplicaAndSayInTimeThatThereIsNone() {
+  void readsFailOverAndFailPromptlyWhenNoReplicaIsLeft() {
     publish(ORDERS, 1);
     Shard shard = outside.shards.of(ORDERS);
     assertThat(shard.fetch(ORDERS, 1).join().id()).isEqualTo(1);
@@ -254,7 +254,7 @@ final class FollowingTest {
     return ReceivingClient.fast(loop).subscribe(outside.delivery, subject, start);
   }
 
-  /** Returns the node at which the node without a replica follows a subject. */
+  /** Returns the node from which the node without a replica follows a subject. */
   private TestNode followed(Subject subject) {
     int shard = outside.shards.of(subject).number();
     assertThat(shard).isBetween(0, SHARDS - 1);

@@ -59,7 +59,7 @@ final class OutsideNode implements AutoCloseable, CommitObserver {
   /**
    * Starts the node.
    *
-   * @param replicas ids of the members with replicas
+   * @param replicas IDs of the members with replicas
    */
   OutsideNode(
       Path directory, String id, List<Member> members, List<String> replicas, int shardCount) {

@@ -24,7 +24,7 @@ final class ReceivingClient implements Outbound {
   private final EventLoop loop;
   private @Nullable Subscription subscription;
 
-  // Only touched on the loop.
+  // Confined to the loop.
   private long allowed;
   private long[] ids = new long[64];
   private int received;
@@ -36,7 +36,7 @@ final class ReceivingClient implements Outbound {
   private final List<byte[]> broadcasts = new ArrayList<>();
   private final List<Progressed> progress = new ArrayList<>();
 
-  // Only for waiting.
+  // Used only to wait for progress.
   private volatile int receivedSoFar;
   private volatile long lastId;
 
@@ -44,7 +44,7 @@ final class ReceivingClient implements Outbound {
    * A progress frame.
    *
    * @param afterMessages number of messages received before it
-   * @param lastId id of the last message before it; 0 if there was none
+   * @param lastId ID of the last message before it; 0 if there was none
    */
   record Progressed(long headId, int afterMessages, long lastId) {}
 
@@ -57,12 +57,12 @@ final class ReceivingClient implements Outbound {
     await().atMost(PATIENCE).pollDelay(Duration.ZERO).pollInterval(POLL).until(condition);
   }
 
-  /** Returns a client that accepts all messages at once. */
+  /** Returns a client that accepts all messages immediately. */
   static ReceivingClient fast(EventLoop loop) {
     return new ReceivingClient(loop, ALL);
   }
 
-  /** Runs an action on the loop, in the middle of the first run. */
+  /** Runs an action on the loop, in the middle of the first batch of messages. */
   ReceivingClient atFirstFlush(Runnable action) {
     atFirstFlush = action;
     return this;
@@ -111,12 +111,12 @@ final class ReceivingClient implements Outbound {
     return receivedSoFar;
   }
 
-  /** Returns the last received id; 0 if there is none. */
+  /** Returns the last received ID; 0 if there is none. */
   long lastId() {
     return lastId;
   }
 
-  /** Returns the ids in the order of their arrival. Everything sent must have been flushed. */
+  /** Returns the IDs in the order of their arrival. Everything sent must have been flushed. */
   long[] ids() {
     return loop.call(
         () -> {

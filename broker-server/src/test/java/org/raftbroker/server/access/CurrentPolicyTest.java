@@ -50,7 +50,7 @@ class CurrentPolicyTest {
   }
 
   @Test
-  void anUnknownActionIsNotUnderstood() {
+  void unknownActionMakesThePolicyUnreadable() {
     assertThat(Policy.isUnderstood(with(KNOWN.toBuilder().addActionsValue(99).build()))).isFalse();
   }
 

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 
-/** Tokens of an issuer whose keys are on a real HTTP server. */
+/** Tests tokens from an issuer whose keys are served by a real HTTP server. */
 @Tag("integration")
 final class TokensTest {
   private static final String ADDRESS = "127.0.0.1";
@@ -72,7 +72,7 @@ final class TokensTest {
   }
 
   @Test
-  void namesItsPrincipalAndItsClaims(@TempDir Path directory) throws Exception {
+  void extractsPrincipalAndClaims(@TempDir Path directory) throws Exception {
     Path file = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
     String token =
         signed(
@@ -85,7 +85,7 @@ final class TokensTest {
   }
 
   @Test
-  void aDottedClaimDoesNotPassForANestedOne() throws Exception {
+  void distinguishesDottedClaimFromNestedClaim() throws Exception {
     String token =
         signed(
             "k",
@@ -105,9 +105,9 @@ final class TokensTest {
     assertThat(tokens.principal(token, ADDRESS).get().names()).containsOnly("sso:alice");
   }
 
-  /** An open stream once checked only the expiry, which the thief of a signing key chooses. */
+  /** Regression test: open streams checked only the expiry, which an attacker with a stolen signing key controls. */
   @Test
-  void noticesThatTheSigningKeyOfAnOpenStreamWasWithdrawn(@TempDir Path directory)
+  void detectsWithdrawnSigningKeyOnAnOpenStream(@TempDir Path directory)
       throws Exception {
     Path file = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
     Tokens fromFile = withKeysAt(file.toUri());
@@ -135,7 +135,7 @@ final class TokensTest {
   }
 
   @Test
-  void refusesWrongClaims() throws JOSEException {
+  void rejectsInvalidClaims() throws JOSEException {
     assertInvalid(signed("k", claims().issuer("https://other")), "is not trusted");
     assertInvalid(signed("k", claims().audience("other")), "aud");
     assertInvalid(signed("k", claims().expirationTime(Date.from(NOW.minusSeconds(90)))), "Expired");
@@ -145,7 +145,7 @@ final class TokensTest {
   }
 
   @Test
-  void refusesWhatTheIssuerHasNotSigned() throws JOSEException {
+  void rejectsTokensNotSignedByTheIssuer() throws JOSEException {
     assertInvalid(new PlainJWT(claims().build()).serialize(), "signed JWT");
     assertInvalid("a.b.c", "signed JWT");
     assertInvalid(
@@ -175,7 +175,7 @@ final class TokensTest {
   }
 
   @Test
-  void knownKeysOutliveTheIssuer() throws Exception {
+  void cachedKeysSurviveAnIssuerOutage() throws Exception {
     tokens.principal(signed("k", claims()), ADDRESS).get();
 
     issuer.stop(0);
@@ -187,7 +187,7 @@ final class TokensTest {
   }
 
   @Test
-  void withoutAnyKeysTheClientIsToldToRetry() throws JOSEException {
+  void returnsRetryableErrorWhenNoKeysAreAvailable() throws JOSEException {
     issuer.stop(0);
 
     assertThatThrownBy(tokens.principal(signed("k", claims()), ADDRESS)::join)

@@ -20,18 +20,18 @@ class BootstrapTest {
   private static final int SHARDS = 3;
 
   @Test
-  void aNodeAloneFoundsItsCluster() {
+  void singleNodeBootstrapsItsCluster() {
     assertThat(decide(new TreeMap<>())).isEqualTo(begin(Map.of("n1", "d1")));
   }
 
   @Test
-  void whenAllAreEmptyTheClusterIsNew() {
+  void bootstrapsWhenAllMembersAreEmpty() {
     assertThat(decide(answers(empty("n2", "d2"), empty("n3", "d3"))))
         .isEqualTo(begin(Map.of("n1", "d1", "n2", "d2", "n3", "d3")));
   }
 
   @Test
-  void oneThatDoesNotAnswerMayBeTheOneWithTheData() {
+  void waitsForAnUnreachableMemberThatMayHaveData() {
     SortedMap<String, @Nullable BootstrapResponse> answers = answers(empty("n2", "d2"));
     answers.put("n3", null);
 
@@ -41,7 +41,7 @@ class BootstrapTest {
   }
 
   @Test
-  void oneThatWasFasterHasBegunWithThisVeryDisk() {
+  void bootstrapsWhenAFasterMemberListsThisDisk() {
     Map<String, String> disks = Map.of("n1", "d1", "n2", "d2", "n3", "d3");
     SortedMap<String, @Nullable BootstrapResponse> answers =
         answers(answer("n2", "d2", SHARDS, true, disks));
@@ -51,7 +51,7 @@ class BootstrapTest {
   }
 
   @Test
-  void aDiskThatTheFirstMembersDoNotKnowIsANewOneInAnOldPlace() {
+  void treatsADiskUnknownToInitialMembersAsAReplacement() {
     Map<String, String> disks = Map.of("n1", "the-lost-one", "n2", "d2", "n3", "d3");
 
     assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", SHARDS, true, disks))))
@@ -59,13 +59,13 @@ class BootstrapTest {
   }
 
   @Test
-  void oneThatHasDataAndDoesNotRememberHowItBeganIsEnough() {
+  void joinsWhenAMemberHasDataButNoInitialDiskList() {
     assertThat(decide(answers(empty("n3", "d3"), answer("n2", "d2", SHARDS, true, Map.of()))))
         .isInstanceOf(Join.class);
   }
 
   @Test
-  void firstMembersThatWantDifferentClustersWaitAndSayWhy() {
+  void waitsAndReportsConflictingClusterSettings() {
     assertThat(decide(answers(answer("n2", "d2", 5, false, Map.of()))))
         .isInstanceOfSatisfying(
             Wait.class,
@@ -89,7 +89,7 @@ class BootstrapTest {
   }
 
   @Test
-  void firstMembersMustSupportTheSameLevel() {
+  void initialMembersMustSupportTheSameFeatureLevel() {
     BootstrapResponse newer = empty("n2", "d2").toBuilder().setSupportedLevel(2).build();
 
     assertThat(decide(answers(newer)))
@@ -98,7 +98,7 @@ class BootstrapTest {
   }
 
   @Test
-  void aWrongAddressIsNoticed() {
+  void detectsWrongAddress() {
     SortedMap<String, @Nullable BootstrapResponse> answers = answers();
     answers.put("n2", empty("n3", "d3"));
 

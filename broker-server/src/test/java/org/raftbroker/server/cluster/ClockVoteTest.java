@@ -9,26 +9,26 @@ class ClockVoteTest {
   private static final long YEARS = 10L * 365 * 24 * 3600 * 1000;
 
   @Test
-  void aClockThatMostAgreeWithIsRight() {
+  void trustsAClockThatAgreesWithTheMajority() {
     assertThat(correction(List.of(3L, -20L))).isZero();
     assertThat(correction(List.of(5L, YEARS))).isZero();
     assertThat(correction(List.of(5L, -YEARS))).isZero();
   }
 
   @Test
-  void aClockThatAgreesWithFewIsCorrected() {
+  void correctsAClockInTheMinority() {
     assertThat(correction(List.of(YEARS, YEARS + 2))).isEqualTo(YEARS);
     assertThat(correction(List.of(-YEARS, -YEARS + 2))).isEqualTo(-YEARS);
   }
 
   @Test
-  void ofTwoClocksTheEarlierOneCountsBecauseItDeletesNothing() {
+  void prefersTheEarlierOfTwoClocks() {
     assertThat(correction(List.of(YEARS))).isZero();
     assertThat(correction(List.of(-YEARS))).isEqualTo(-YEARS);
   }
 
   @Test
-  void aClockThatWasResetIsBehindTheLogAndDoesNotCount() {
+  void ignoresAResetClockThatIsBehindTheLog() {
     long yesterday = -24L * 3600 * 1000;
 
     assertThat(ClockVote.correction(List.of(-YEARS), yesterday)).isZero();
@@ -36,7 +36,7 @@ class ClockVoteTest {
   }
 
   @Test
-  void withNobodyToCompareWithTheOwnClockIsRight() {
+  void trustsTheLocalClockWithoutPeers() {
     assertThat(correction(List.of())).isZero();
   }
 

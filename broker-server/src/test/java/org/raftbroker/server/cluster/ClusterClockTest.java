@@ -51,7 +51,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void aNodeThatReachesNobodyTrustsItselfAfterAWhile() throws InterruptedException {
+  void isolatedNodeTrustsItsClockAfterATimeout() throws InterruptedException {
     others.replaceAll(millis -> -1L);
     clock.compare();
     assertThatThrownBy(clock::stampMillis).hasMessageContaining("not compared");
@@ -63,7 +63,7 @@ class ClusterClockTest {
 
   /** A node that booted first with a wrong clock used to impose its time on the others. */
   @Test
-  void afterALongDowntimeANodeDoesNotTrustItselfAlone() throws InterruptedException {
+  void isolatedNodeDistrustsItsClockAfterLongDowntime() throws InterruptedException {
     ownMillis += YEARS;
     others.replaceAll(millis -> -1L);
     for (int second = 0; second < 60; second++) {
@@ -105,7 +105,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void aClockThatLeapsIsNotBelievedAndSaysSoUntilItIsRight() throws InterruptedException {
+  void ignoresAndReportsAClockJumpUntilItIsCorrected() throws InterruptedException {
     clock.compare();
 
     ownMillis += YEARS;
@@ -126,7 +126,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void clocksThatAgreeAreComparedRarelyUnlessTheOwnOneLeaps() throws InterruptedException {
+  void comparesAgreeingClocksRarelyUnlessTheLocalClockJumps() throws InterruptedException {
     clock.compare();
     pass(Duration.ofSeconds(9));
     assertThat(clock.isDue()).isFalse();
@@ -140,7 +140,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void clocksAreComparedOftenWhileOneIsSilentOrDiffers() throws InterruptedException {
+  void comparesClocksOftenWhileAPeerIsUnreachableOrSkewed() throws InterruptedException {
     for (long other : List.of(-1L, START + YEARS)) {
       others.set(0, other);
 
@@ -151,7 +151,7 @@ class ClusterClockTest {
   }
 
   @Test
-  void aLeapThatOthersConfirmIsBelieved() throws InterruptedException {
+  void acceptsAJumpThatPeersConfirm() throws InterruptedException {
     clock.compare();
     ownMillis += YEARS; // the machine was suspended
     others.replaceAll(millis -> millis + YEARS);

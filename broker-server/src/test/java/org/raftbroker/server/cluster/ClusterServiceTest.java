@@ -29,7 +29,7 @@ class ClusterServiceTest {
               DiskReport::getDefaultInstance, plan -> {}, Runnable::run));
 
   @Test
-  void whoKnowsAnOlderMapIsGivenTheNewOne() throws Exception {
+  void returnsTheNewMapToACallerWithAnOlderVersion() throws Exception {
     CompletableFuture<MapVersion> answer = ask(6);
     assertThat(answer).as("no news yet").isNotDone();
 
@@ -41,7 +41,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void whoKnowsTheNewestMapHearsThatThereIsNoNewsAndIsNotSentItAgain() throws Exception {
+  void omitsTheMapWhenTheCallerIsUpToDate() throws Exception {
     current.offer(7, MAP);
 
     MapVersion noNews = ask(7).get(2 * MapWatcher.PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
@@ -50,9 +50,9 @@ class ClusterServiceTest {
     assertThat(noNews.hasMap()).isFalse();
   }
 
-  /** In the past, nodes that started at the same moment waited ten seconds for each other. */
+  /** Regression test: nodes that started at the same moment waited ten seconds for each other. */
   @Test
-  void whoKnowsNoMapHearsAtOnceThatThereIsNone() throws Exception {
+  void respondsImmediatelyWhenNeitherNodeHasAMap() throws Exception {
     MapVersion none = ask(0).get(MapWatcher.PATIENCE_MILLIS / 2, TimeUnit.MILLISECONDS);
 
     assertThat(none.getVersion()).isZero();

@@ -19,12 +19,9 @@ class MapEditorTest {
   private static final ClusterMap WITHOUT = ClusterMap.of(3, 1, List.of());
   private static final ClusterMap WITH = WITHOUT.withMember(RETURNING);
 
-  /**
-   * In the past, a node that came back during its removal found itself in an old map. When the new
-   * map arrived, the node was no member any more.
-   */
+  /** Regression test: a node that came back during its removal found itself in an old map. When the new map arrived, the node was no longer a member. */
   @Test
-  void aChangeThatAnOldMapHasAlreadyIsMadeToTheNewOne(@TempDir Path directory) throws Exception {
+  void appliesAChangeToTheLatestMapEvenIfAStaleMapContainsIt(@TempDir Path directory) throws Exception {
     try (ReplicaOfOne shard = new ReplicaOfOne(directory)) {
       CurrentMap elsewhere = new CurrentMap(WITH);
       MapEditor others = new MapEditor(elsewhere, shard);
@@ -43,7 +40,7 @@ class MapEditorTest {
   }
 
   @Test
-  void aMapAboveTheLevelOfThisProgramIsNotChanged(@TempDir Path directory) throws Exception {
+  void doesNotChangeAMapWithAnUnsupportedFeatureLevel(@TempDir Path directory) throws Exception {
     try (ReplicaOfOne shard = new ReplicaOfOne(directory)) {
       CurrentMap finalized = new CurrentMap(WITHOUT.withLevels(new Levels(1, 99, 0, 0)));
 

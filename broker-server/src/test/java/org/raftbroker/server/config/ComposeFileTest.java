@@ -20,16 +20,13 @@ import org.raftbroker.config.Units;
 import org.raftbroker.server.config.ComposeFile.Service;
 import org.raftbroker.server.membership.Member;
 
-/**
- * Checks {@code docker/compose.yaml} for errors that would otherwise stay unnoticed. Needs no
- * Docker.
- */
+/** Checks {@code docker/compose.yaml} for errors that would otherwise stay unnoticed. Does not require Docker. */
 class ComposeFileTest {
   private static final Path REPOSITORY = Path.of("..");
   private static final String CONFIG_TARGET = "/etc/raftbroker/broker.yaml";
   private static final String PROMETHEUS_TARGET = "/etc/prometheus/prometheus.yaml";
 
-  /** How long a node may run after {@code shutdown.timeout} before it ends itself. */
+  /** How long a node may run after {@code shutdown.timeout} before it halts. */
   private static final Duration STOP_GRACE = Duration.ofSeconds(10);
 
   private static final Pattern JDBC_URL =
@@ -73,7 +70,7 @@ class ComposeFileTest {
 
   /** In the containers' network, the name of a service is its address. */
   @Test
-  void membersAreDialledByTheNamesOfTheirServices() {
+  void memberAddressesUseServiceNames() {
     for (Service service : brokers().values()) {
       NodeConfig config = config(service);
       for (Member member : config.cluster().members()) {
@@ -89,7 +86,7 @@ class ComposeFileTest {
   }
 
   @Test
-  void brokersMayLogInAtTheDatabases() {
+  void brokerCredentialsMatchTheDatabases() {
     Map<String, String> made = compose.service("postgres").environment();
     for (Service service : brokers().values()) {
       NodeConfig config = config(service);
@@ -111,7 +108,7 @@ class ComposeFileTest {
 
   /** The ports must be those of the documented cluster, and only open to this machine. */
   @Test
-  void clientsFindTheNodesWhereTheDocumentationSays(@TempDir Path directory) throws IOException {
+  void publishedPortsMatchTheDocumentation(@TempDir Path directory) throws IOException {
     NodeConfig documented = documentedConfig(directory);
     for (Member member : documented.cluster().members()) {
       Service service = compose.service(member.id());
@@ -137,7 +134,7 @@ class ComposeFileTest {
   }
 
   @Test
-  void everyServiceSaysWhenItIsHealthyAndBrokersWaitForTheDatabases() throws IOException {
+  void everyServiceHasAHealthCheckAndBrokersWaitForTheDatabases() throws IOException {
     String dockerfile = Files.readString(REPOSITORY.resolve("docker/Dockerfile"));
     compose
         .services()
@@ -161,7 +158,7 @@ class ComposeFileTest {
   }
 
   @Test
-  void everyServiceIsBoundedAndKeepsItsData() {
+  void everyServiceHasResourceLimitsAndPersistentData() {
     Set<String> volumes = compose.section("volumes").keySet();
     compose
         .services()
@@ -187,11 +184,11 @@ class ComposeFileTest {
   }
 
   /**
-   * With wrong addresses, neither reports an error: Envoy refuses clients, and Prometheus shows
+   * With wrong addresses, neither reports an error: Envoy rejects clients, and Prometheus shows
    * nothing.
    */
   @Test
-  void envoyAndPrometheusKnowTheBrokers() throws IOException {
+  void envoyAndPrometheusTargetTheBrokers() throws IOException {
     String front = Files.readString(REPOSITORY.resolve("deploy/envoy/front.yaml"));
     String prometheus =
         Files.readString(compose.config(compose.service("prometheus"), PROMETHEUS_TARGET));
@@ -215,7 +212,7 @@ class ComposeFileTest {
   }
 
   @Test
-  void databasesAreOfTheVersionsThatTestsUse() throws IOException {
+  void databaseVersionsMatchTheTestServers() throws IOException {
     assertThat(compose.service("postgres").text("image"))
         .isEqualTo(
             "docker.io/library/postgres:"

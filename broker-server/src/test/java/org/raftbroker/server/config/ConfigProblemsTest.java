@@ -20,9 +20,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The exact messages for wrong configurations. */
+/** Tests the exact error messages for invalid configurations. */
 class ConfigProblemsTest {
-  /** Lines 1 to 10 of a valid file, so that the lines after them have the only problem. */
+  /** Lines 1 to 10 of a valid file, so that any problem is in the lines that a test appends. */
   private static final String GOOD =
       """
       cluster:
@@ -349,7 +349,7 @@ class ConfigProblemsTest {
 
   @ParameterizedTest
   @MethodSource("badFiles")
-  void aBadFileIsRefusedWithWhatToDo(String yaml, List<String> problems) throws IOException {
+  void rejectsInvalidFileWithAHint(String yaml, List<String> problems) throws IOException {
     assertThat(problems(yaml, Map.of())).containsExactlyElementsOf(problems);
   }
 
@@ -413,13 +413,13 @@ class ConfigProblemsTest {
 
   @ParameterizedTest
   @MethodSource("badVariables")
-  void aBadVariableIsRefusedWithWhatToDo(String name, String value, String problem)
+  void rejectsInvalidVariableWithAHint(String name, String value, String problem)
       throws IOException {
     assertThat(problems(GOOD, Map.of(name, value))).containsExactly(problem);
   }
 
   @Test
-  void allProblemsAreNamedAtOnce() throws IOException {
+  void reportsAllProblemsTogether() throws IOException {
     String yaml =
         """
         cluster:
@@ -447,7 +447,7 @@ class ConfigProblemsTest {
   }
 
   @Test
-  void aMissingFileIsNamedWithWhereItWasLookedFor() {
+  void missingFileErrorIncludesThePath() {
     Path file = directory.resolve("a").resolve("..").resolve("absent.yaml");
 
     assertThat(refusal(file, Map.of()))
@@ -456,13 +456,13 @@ class ConfigProblemsTest {
   }
 
   @Test
-  void aDirectoryIsNoFile() {
+  void rejectsADirectory() {
     assertThat(refusal(directory, Map.of()))
         .containsExactly("this is a directory; give the file in it");
   }
 
   @Test
-  void aFileOfAnotherUserIsNamedWithWhoMayNotReadIt() throws IOException {
+  void unreadableFileErrorIncludesTheUser() throws IOException {
     Path file = Files.writeString(directory.resolve("broker.yaml"), GOOD);
     Files.setPosixFilePermissions(file, Set.of());
     assumeFalse(Files.isReadable(file), "this user may read everything");
@@ -475,7 +475,7 @@ class ConfigProblemsTest {
   }
 
   @Test
-  void otherEncodingsAreRefusedRatherThanMisread() throws IOException {
+  void otherEncodingsAreRejectedRatherThanMisread() throws IOException {
     Path file =
         Files.write(
             directory.resolve("latin.yaml"),
@@ -485,13 +485,13 @@ class ConfigProblemsTest {
   }
 
   @Test
-  void aHugeFileIsNotReadToItsEnd() {
+  void rejectsAHugeFileWithoutReadingItFully() {
     assertThat(refusal(Path.of("/dev/zero"), Map.of()))
         .containsExactly("the file is larger than 1MiB, so it cannot be a configuration");
   }
 
   @Test
-  void aByteOrderMarkIsNoPartOfTheFirstKey() throws IOException {
+  void ignoresByteOrderMark() throws IOException {
     Path file = Files.writeString(directory.resolve("bom.yaml"), "\uFEFF" + GOOD);
 
     assertThat(NodeConfig.load(file, Map.of()).node().id()).isEqualTo("n1");

@@ -11,10 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/**
- * Checks {@code docker/Dockerfile} for errors that changes in other files can cause. Needs no
- * Docker.
- */
+/** Checks {@code docker/Dockerfile} for errors that changes in other files can cause. Does not require Docker. */
 class DockerfileTest {
   private static final Path REPOSITORY = Path.of("..");
 
@@ -25,7 +22,7 @@ class DockerfileTest {
   private static final Pattern MODULE = Pattern.compile("<module>(.+)</module>");
 
   @Test
-  void whatItCopiesIsThereAndNotIgnored() throws IOException {
+  void copiedFilesExistAndAreNotIgnored() throws IOException {
     List<String> ignored = Files.readAllLines(REPOSITORY.resolve(".dockerignore"));
 
     assertThat(sources()).isNotEmpty();
@@ -37,7 +34,7 @@ class DockerfileTest {
 
   /** Maven reads the POM of every module, even if it does not build the module. */
   @Test
-  void everyModuleIsThere() throws IOException {
+  void copiesEveryModule() throws IOException {
     List<String> sources = sources();
 
     assertThat(all(MODULE, Files.readString(REPOSITORY.resolve("pom.xml"))))
@@ -48,7 +45,7 @@ class DockerfileTest {
   }
 
   @Test
-  void runsOnTheJavaThatItIsBuiltForAndNotAsRoot() throws IOException {
+  void runsAsNonRootOnTheTargetJavaVersion() throws IOException {
     String dockerfile = dockerfile();
     String release =
         all(
@@ -56,7 +53,7 @@ class DockerfileTest {
                 Files.readString(REPOSITORY.resolve("pom.xml")))
             .get(0);
 
-    // The second stage copies its Java from the first one.
+    // The second stage copies its Java runtime from the first stage.
     assertThat(all(Pattern.compile("(?m)^FROM (\\S+)"), dockerfile))
         .hasSize(2)
         .first()

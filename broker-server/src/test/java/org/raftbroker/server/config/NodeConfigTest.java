@@ -136,7 +136,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void aNodeThatJoinsLaterGivesItsOwnAddresses() throws IOException {
+  void joiningNodeConfiguresItsOwnAddresses() throws IOException {
     NodeConfig config =
         load(
             INSECURE
@@ -175,7 +175,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void everyKeyOfMembershipIsRead() throws IOException {
+  void readsEveryMembershipKey() throws IOException {
     NodeConfig config =
         load(
             INSECURE
@@ -209,7 +209,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void everyKeyOfKubernetesIsRead() throws IOException {
+  void readsEveryKubernetesKey() throws IOException {
     NodeConfig config =
         load(
             SMALLEST.replace("n1", "broker-1")
@@ -248,7 +248,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void variablesGoBeforeTheFile() throws IOException {
+  void environmentVariablesOverrideTheFile() throws IOException {
     NodeConfig config =
         load(
             INSECURE,
@@ -269,7 +269,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void variablesLengthenTheListOfMembers() throws IOException {
+  void environmentVariablesExtendTheMemberList() throws IOException {
     NodeConfig config =
         load(
             SMALLEST,
@@ -283,7 +283,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void aFileOfCommentsAndVariablesForTheRestWillDo() throws IOException {
+  void acceptsACommentOnlyFileWithEnvironmentVariables() throws IOException {
     NodeConfig config =
         load(
             "cluster:\nnode: # all from the environment\n",
@@ -300,7 +300,7 @@ class NodeConfigTest {
   }
 
   @Test
-  void whatKubernetesSetsForAServiceNamedBrokerIsNoSetting() throws IOException {
+  void ignoresKubernetesServiceLinkVariables() throws IOException {
     NodeConfig config =
         load(
             SMALLEST,
@@ -337,14 +337,14 @@ class NodeConfigTest {
   }
 
   @Test
-  void fourMembersWithThreeReplicasOfEachShardAreAsGoodAsThree() throws IOException {
+  void acceptsFourMembersWithThreeReplicas() throws IOException {
     NodeConfig config = load(members("127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"), Map.of());
 
     assertThat(config.warnings()).isEmpty();
   }
 
   @Test
-  void certificatesAreNeededBeyondTheLoopbackInterface() throws IOException {
+  void nonLoopbackAddressesRequireCertificates() throws IOException {
     String local = members("localhost", "127.0.0.2", "[::1]");
 
     assertThat(load(local, Map.of()).warnings()).isEmpty();

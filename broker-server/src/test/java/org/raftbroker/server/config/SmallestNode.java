@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A configuration with only the required keys, for tests of single sections. */
+/** A configuration with only the required keys, for tests of individual sections. */
 public final class SmallestNode {
   private static final String YAML =
       """

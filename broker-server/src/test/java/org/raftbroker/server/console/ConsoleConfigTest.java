@@ -44,7 +44,7 @@ final class ConsoleConfigTest {
           oidc: {clientId: c}    | http.console.oidc.tokenUrl
           enabled: on            | http.console.enabled
           """)
-  void whatCannotBeUsedIsRefused(String setting, String key) {
+  void rejectsInvalidValues(String setting, String key) {
     assertThatThrownBy(() -> read("http: {console: {" + setting + "}}\n", Map.of()))
         .isInstanceOf(ConfigException.class)
         .hasMessageContaining(key);

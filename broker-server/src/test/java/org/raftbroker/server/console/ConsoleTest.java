@@ -39,7 +39,7 @@ import org.raftbroker.server.metrics.BrokerMetrics;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The console on a real HTTP port, with a real node's gRPC port. */
+/** Tests the console on a real HTTP port, with a real node's gRPC port. */
 @Timeout(120)
 @Tag("integration")
 final class ConsoleTest {
@@ -71,7 +71,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void thePageAndAllThatItIsMadeOfAreThere() throws Exception {
+  void servesThePageAndAllItsAssets() throws Exception {
     HttpResponse<String> root = get("/");
     HttpResponse<String> page = get("/console/");
 
@@ -88,7 +88,7 @@ final class ConsoleTest {
     assertThat(found).contains("console.css", "icon.svg", "app.js", "chart.js", "watch.js");
   }
 
-  /** Returns the files to which a file of the page refers: links, scripts and imports. */
+  /** Returns the files referenced by a console asset: links, scripts and imports. */
   private static Stream<String> referredTo(String file) {
     return Pattern.compile("(?:href|src)=\"([a-z]+\\.[a-z]+)\"|from \"\\./([a-z]+\\.js)\"")
         .matcher(file)
@@ -97,7 +97,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void nothingButItsOwnFilesMayRunInThePage() throws Exception {
+  void contentSecurityPolicyAllowsOnlyOwnAssets() throws Exception {
     HttpResponse<String> page = get("/console/");
 
     assertThat(page.headers().firstValue("Content-Security-Policy").orElseThrow())
@@ -112,7 +112,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void aFileThatHasNotChangedIsNotSentAgain() throws Exception {
+  void doesNotResendAnUnchangedAsset() throws Exception {
     String tag = get("/console/app.js").headers().firstValue("ETag").orElseThrow();
 
     HttpResponse<String> again =
@@ -127,7 +127,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void theOverviewHasTheNodeAndTheCluster() throws Exception {
+  void overviewIncludesNodeAndCluster() throws Exception {
     JsonNode overview = json(get("/api/overview"), 200);
 
     assertThat(overview.at("/node/nodeId").asString()).isEqualTo("n1");
@@ -137,7 +137,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void whatIsPublishedIsFetched() throws Exception {
+  void fetchesAPublishedMessage() throws Exception {
     JsonNode published =
         json(
             post(
@@ -154,7 +154,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void ofALongBodyOnlyTheBeginningIsSent() throws Exception {
+  void truncatesLongBodies() throws Exception {
     publish("orders", "x".repeat(200_000));
 
     JsonNode fetched = json(get("/api/message?subject=orders&id=1"), 200);
@@ -165,7 +165,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void subjectsAreFoundByTheirBeginningAPageAtATime() throws Exception {
+  void listsSubjectsByPrefixWithPagination() throws Exception {
     for (int i = 0; i < 5; i++) {
       publish("orders." + i, "x");
     }
@@ -190,7 +190,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void messagesAreWatchedAsTheyCome() throws Exception {
+  void watchStreamsNewMessages() throws Exception {
     publish("orders", "before");
     try (Watcher watcher = new Watcher("subject=orders&fromId=1")) {
       assertThat(watcher.next("message").at("/message/body").asString())
@@ -209,7 +209,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void aWatcherThatIsGoneIsNoticedAndMakesRoom() throws Exception {
+  void disconnectedWatcherFreesItsSlot() throws Exception {
     List<Watcher> watchers = new ArrayList<>();
     for (int i = 0; i < WATCHERS; i++) {
       watchers.add(new Watcher("subject=orders&fromId=1"));
@@ -235,7 +235,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void aStreamThatCannotBeSaysWhyInItsFirstEvent() throws Exception {
+  void rejectedStreamReportsTheReasonInItsFirstEvent() throws Exception {
     try (Watcher watcher = new Watcher("subject=a..b&fromId=1")) {
       assertThat(watcher.next("end").at("/reason").asString()).isEqualTo("SUBJECT_INVALID");
     }
@@ -255,7 +255,7 @@ final class ConsoleTest {
     "/api/drop?group=g&subject=orders&id=1,     405, METHOD_NOT_ALLOWED",
     "/api/publish,                              405, METHOD_NOT_ALLOWED"
   })
-  void whatCannotBeAnsweredIsRefusedWithAReason(String path, int status, String reason)
+  void rejectsInvalidQueryWithAReason(String path, int status, String reason)
       throws Exception {
     JsonNode refusal = json(get(path), status);
 
@@ -274,7 +274,7 @@ final class ConsoleTest {
           {"subject": "$sys"}                          | 403 | SUBJECT_RESERVED
           {"subject": "s", "expirationSeconds": -1}    | 400 | EXPIRATION_INVALID
           """)
-  void aPublishThatCannotBeIsRefusedWithAReason(String body, int status, String reason)
+  void rejectsInvalidPublishWithAReason(String body, int status, String reason)
       throws Exception {
     JsonNode refusal = json(post(body), status);
 
@@ -282,7 +282,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void aRequestThatIsTooLongIsRefused() throws Exception {
+  void rejectsOversizedRequest() throws Exception {
     JsonNode refusal = json(post("x".repeat(1024 * 1024 + 1)), 413);
 
     assertThat(refusal.at("/reason").asString()).isEqualTo("REQUEST_TOO_LARGE");
@@ -290,7 +290,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void otherMethodsAndPathsAreRefused() throws Exception {
+  void otherMethodsAndPathsAreRejected() throws Exception {
     HttpResponse<String> deleted = send(request("/api/overview").DELETE().build());
     HttpResponse<String> posted =
         send(
@@ -306,7 +306,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void aPageOfAnotherSiteMayNotPublish() throws Exception {
+  void rejectsCrossSitePublish() throws Exception {
     HttpRequest.Builder request =
         request("/api/publish")
             .header("Content-Type", "application/json")
@@ -318,7 +318,7 @@ final class ConsoleTest {
   }
 
   @Test
-  void aNodeThatDoesNotAnswerItsConsoleIsSaidTo() throws Exception {
+  void reportsAnUnresponsiveNode() throws Exception {
     node.server.close(Duration.ZERO);
 
     JsonNode refusal = json(get("/api/overview"), 503);

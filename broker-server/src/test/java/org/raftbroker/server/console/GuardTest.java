@@ -16,25 +16,25 @@ final class GuardTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"127.0.0.1:9391", "localhost:8080", "[::1]:9391", "127.0.0.1", "[::1]"})
-  void thisMachineNeedsNoToken(String host) throws Refusal {
+  void localhostNeedsNoToken(String host) throws Refusal {
     new Guard(LOOPBACK, false).check("GET", headers("Host", host));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"rebound.example:9391", "127.0.0.1.rebound.example", "10.0.0.1:9391", ""})
-  void withoutSecurityAnotherNameForThisMachineIsRefused(String host) {
+  void unsecuredNodeRejectsUnknownHostNames(String host) {
     Guard guard = new Guard(LOOPBACK, false);
 
     assertRefused(guard, "GET", headers("Host", host), 403, "HOST_UNKNOWN");
   }
 
   @Test
-  void withoutAHostNobodyIsServed() {
+  void rejectsRequestWithoutHostHeader() {
     assertRefused(new Guard(LOOPBACK, false), "GET", new Headers(), 403, "HOST_UNKNOWN");
   }
 
   @Test
-  void aSecuredNodeAnswersUnderAnyName() throws Refusal {
+  void securedNodeAcceptsAnyHostName() throws Refusal {
     new Guard(EVERYWHERE, true).check("GET", headers("Host", "broker.example"));
   }
 
@@ -45,7 +45,7 @@ final class GuardTest {
     "Origin, http://evil.example",
     "Origin, null"
   })
-  void pagesOfOthersAreRefused(String header, String value) {
+  void rejectsCrossOriginRequests(String header, String value) {
     Headers headers = headers("Host", "localhost:9391", header, value);
 
     assertRefused(new Guard(LOOPBACK, false), "GET", headers, 403, "CROSS_SITE");
@@ -58,13 +58,13 @@ final class GuardTest {
     "Origin, http://localhost:9391",
     "Origin, https://localhost:9391"
   })
-  void itsOwnPageIsServed(String header, String value) throws Refusal {
+  void acceptsSameOriginRequests(String header, String value) throws Refusal {
     new Guard(LOOPBACK, false).check("GET", headers("Host", "localhost:9391", header, value));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"text/plain", "application/x-www-form-urlencoded", "application/jsonp"})
-  void whatAFormCouldSendIsRefused(String type) {
+  void rejectsFormContentTypes(String type) {
     Headers headers = headers("Host", "localhost", "Content-Type", type);
 
     assertRefused(new Guard(LOOPBACK, false), "POST", headers, 415, "JSON_REQUIRED");
@@ -73,7 +73,7 @@ final class GuardTest {
   }
 
   @Test
-  void jsonMaySayItsCharset() throws Refusal {
+  void acceptsJsonContentTypeWithCharset() throws Refusal {
     Headers headers =
         headers("Host", "localhost", "Content-Type", "Application/JSON; charset=utf-8");
 

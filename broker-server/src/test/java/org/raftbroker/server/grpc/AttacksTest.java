@@ -23,7 +23,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.SubscribeRequest;
 
-/** Attacks each limit of a connection. The node must still serve other clients. */
+/** Attacks each per-connection limit. The node must still serve other clients. */
 @Tag("integration")
 final class AttacksTest {
   private static final int MAX_CALLS = 50;
@@ -62,7 +62,7 @@ final class AttacksTest {
   }
 
   @Test
-  void floodOfResetsEndsTheConnection() throws IOException {
+  void resetFloodClosesTheConnection() throws IOException {
     try (RawHttp2 client = new RawHttp2(node.port())) {
       RawHttp2.Frame end =
           client.awaitEnd(
@@ -80,7 +80,7 @@ final class AttacksTest {
   }
 
   @Test
-  void floodOfPingsEndsTheConnection() throws IOException {
+  void pingFloodClosesTheConnection() throws IOException {
     try (RawHttp2 client = new RawHttp2(node.port())) {
       RawHttp2.Frame end =
           client.awaitEnd(
@@ -97,7 +97,7 @@ final class AttacksTest {
   }
 
   @Test
-  void callsBeyondTheLimitOfAConnectionAreRefused() throws IOException {
+  void rejectsCallsAboveThePerConnectionLimit() throws IOException {
     try (RawHttp2 client = new RawHttp2(node.port())) {
       // Unary calls that never end, because their requests are incomplete.
       for (int i = 0; i <= MAX_CALLS; i++) {
@@ -112,7 +112,7 @@ final class AttacksTest {
   }
 
   @Test
-  void metadataBeyondTheLimitIsRefused() throws IOException {
+  void metadataBeyondTheLimitIsRejected() throws IOException {
     try (RawHttp2 client = new RawHttp2(node.port())) {
       // The server sends 431 on the stream, or closes the stream or the connection, but never
       // starts a call.
@@ -130,7 +130,7 @@ final class AttacksTest {
   }
 
   @Test
-  void frameThatClaimsFourGigabytesEndsItsCallAtOnce() throws IOException {
+  void frameThatClaimsFourGigabytesEndsItsCallImmediately() throws IOException {
     try (RawHttp2 client = new RawHttp2(node.port())) {
       client.call(1, "/broker.Broker/Publish", 0);
       client.frame(RawHttp2.DATA, 0, 1, new byte[] {0, -1, -1, -1, -1, 7});
@@ -146,16 +146,16 @@ final class AttacksTest {
   }
 
   @Test
-  void connectionThatSaysNothingIsClosed() throws IOException {
+  void closesSilentConnection() throws IOException {
     try (Socket silent = new Socket(InetAddress.getLoopbackAddress(), node.port())) {
       silent.setSoTimeout(20_000);
-      byte[] greeting = silent.getInputStream().readAllBytes(); // up to the end of the connection
+      byte[] greeting = silent.getInputStream().readAllBytes(); // until the connection closes
       assertThat(greeting.length).isLessThan(1024);
     }
   }
 
   @Test
-  void streamsBeyondTheLimitOfAConnectionAreRefusedUntilOneEnds() throws Exception {
+  void rejectsStreamsAboveThePerConnectionLimitUntilAStreamCloses() throws Exception {
     ManagedChannel channel = node.newChannel();
     try {
       Received<SubscribeRequest, MessageResponse> first = subscribe(channel);

@@ -53,7 +53,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void publishesWithIdsFromOneOnForEachSubject() {
+  void idsStartAtOnePerSubject() {
     assertThat(publish("orders", "a")).isEqualTo(1);
     assertThat(publish("orders", "b")).isEqualTo(2);
     assertThat(publish("invoices", "c")).isEqualTo(1);
@@ -63,7 +63,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void fetchesWhatWasPublishedWithAllThatBelongsToIt() {
+  void fetchReturnsThePublishedMessageWithAllFields() {
     node.broker()
         .publish(
             PublishRequest.newBuilder()
@@ -85,7 +85,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void farthestExpirationIsTaken() {
+  void acceptsMaximumExpiration() {
     node.broker()
         .publish(
             PublishRequest.newBuilder()
@@ -112,7 +112,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void largestBodyIsTakenAndComesBack() {
+  void maximumSizeBodyRoundTrips() {
     ByteString body = ByteString.copyFrom(new byte[LimitsConfig.DEFAULT.maxBodyBytes()]);
     node.broker().publish(PublishRequest.newBuilder().setSubject("big").setBody(body).build());
 
@@ -135,7 +135,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void batchAnswersEachMessageInItsPlace() {
+  void batchReturnsResultsInRequestOrder() {
     PublishBatchResponse response =
         node.broker()
             .publishBatch(
@@ -166,7 +166,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void batchRefusesAReusedKeyInItsPlace() {
+  void batchReportsAReusedKeyAtItsPosition() {
     PublishRequest keyed = message("orders", "a").toBuilder().setIdempotencyKey("k").build();
     PublishBatchResponse response =
         node.broker()
@@ -200,7 +200,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void headersComeBeforeTheFirstMessageAndSayThatTheSubscriptionIsInPlace() throws Exception {
+  void headersConfirmTheSubscriptionBeforeTheFirstMessage() throws Exception {
     CountDownLatch headers = new CountDownLatch(1);
     List<Long> ids = new ArrayList<>();
     CountDownLatch received = new CountDownLatch(1);
@@ -235,7 +235,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void subscribesFromWhereTheRequestSays() {
+  void subscribesFromTheRequestedPosition() {
     publish("orders", "a");
     publish("orders", "b");
     publish("orders", "c");
@@ -256,7 +256,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void progressComesOnlyToThoseWhoAsk() throws Exception {
+  void sendsProgressOnlyOnRequest() throws Exception {
     publish("orders", "a");
     Received<SubscribeRequest, MessageResponse> asks = Received.all();
     node.asyncBroker()
@@ -328,7 +328,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void slowSubscriberGetsEverythingLateAndIsNeverDropped() throws Exception {
+  void slowSubscriberReceivesAllMessagesAndIsNeverDropped() throws Exception {
     Received<SubscribeRequest, MessageResponse> slow = Received.byHand();
     node.asyncBroker()
         .subscribe(SubscribeRequest.newBuilder().setSubject("orders").setFromId(1).build(), slow);
@@ -344,7 +344,7 @@ final class BrokerServiceTest {
 
     slow.request(1);
     assertThat(slow.next().getId()).isEqualTo(1);
-    // The messages do not fit into all buffers on the way, so the rest waits in the store.
+    // The messages exceed all transport buffers, so the remainder stays in the store.
     assertThat(node.delivery.lag().max()).isPositive();
 
     slow.request(messages);
@@ -355,7 +355,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void clientOfTheFirstContractWithInt32IdsWorks() throws IOException {
+  void supportsOriginalApiClientWithInt32Ids() throws IOException {
     ByteArrayOutputStream publish = new ByteArrayOutputStream();
     CodedOutputStream out = CodedOutputStream.newInstance(publish);
     out.writeString(1, "orders");
@@ -386,7 +386,7 @@ final class BrokerServiceTest {
   }
 
   @Test
-  void afterItsDeadlineNothingIsPublished() {
+  void doesNotPublishAfterTheDeadline() {
     Refusal late =
         Refusal.of(
             () ->

@@ -21,7 +21,7 @@ final class ConcurrencyLimitTest {
   }
 
   @Test
-  void aReleasedPermitGoesToTheOldestCallThatStillWaits() {
+  void releasedPermitGoesToTheOldestWaitingCall() {
     List<Permit> permits =
         Stream.of("1", "2", "3", "4", "5")
             .map(name -> limit.permit("a", 0, () -> granted.add(name)))

@@ -14,7 +14,7 @@ import org.raftbroker.message.Reason;
 final class ErrorStatusTest {
   @ParameterizedTest
   @EnumSource(Reason.class)
-  void everyReasonIsToldWithItsNameDomainAndMetadata(Reason reason) {
+  void everyErrorIncludesReasonDomainAndMetadata(Reason reason) {
     BrokerException refusal = new BrokerException(reason, "why", Map.of("key", "value"));
 
     Refusal told = Refusal.of(ErrorStatus.of(refusal).proto());
@@ -38,13 +38,13 @@ final class ErrorStatusTest {
         "SHUTTING_DOWN",
         "REPLICA_UNAVAILABLE"
       })
-  void reasonsThatPassSayWhenToTryAgain(Reason reason) {
+  void transientErrorsIncludeARetryDelay(Reason reason) {
     assertThat(Refusal.of(ErrorStatus.of(new BrokerException(reason, "")).proto()).retryMillis())
         .isPositive();
   }
 
   @Test
-  void refusalIsFoundInsideACompletionException() {
+  void unwrapsCompletionException() {
     ErrorStatus told =
         ErrorStatus.of(new CompletionException(new BrokerException(Reason.NO_QUORUM, "why")));
 
@@ -53,7 +53,7 @@ final class ErrorStatusTest {
   }
 
   @Test
-  void defectOfOursTellsNothingOfTheInside() {
+  void internalErrorRevealsNoDetails() {
     ErrorStatus told = ErrorStatus.of(new IllegalStateException("/secret/path"));
 
     assertThat(told.code()).isEqualTo(Code.INTERNAL);

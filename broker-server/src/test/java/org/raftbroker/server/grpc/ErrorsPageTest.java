@@ -20,7 +20,7 @@ class ErrorsPageTest {
   private static final Pattern ROW = Pattern.compile("\\| `([A-Z_]+)` \\| `([A-Z_]+)` \\|.*");
 
   @Test
-  void namesEveryReasonWithTheCodeThatClientsGet() throws IOException {
+  void listsEveryReasonWithItsStatusCode() throws IOException {
     Map<String, String> codeByReason = new TreeMap<>();
     for (String line : Files.readAllLines(Path.of("../docs/reference/errors.md"))) {
       Matcher row = ROW.matcher(line);

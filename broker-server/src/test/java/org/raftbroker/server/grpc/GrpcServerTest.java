@@ -37,7 +37,7 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.peer.PeerGrpc;
 import org.raftbroker.server.peer.PeerCredentials;
 
-/** The other services on the gRPC port, and how the server stops. */
+/** Tests the auxiliary services on the gRPC port, and server shutdown. */
 @Tag("integration")
 final class GrpcServerTest {
   @TempDir Path directory;
@@ -54,7 +54,7 @@ final class GrpcServerTest {
   }
 
   @Test
-  void reflectionTellsTheContract() throws Exception {
+  void reflectionExposesThePublicApi() throws Exception {
     Received<ServerReflectionRequest, ServerReflectionResponse> answers = Received.all();
     StreamObserver<ServerReflectionRequest> requests =
         ServerReflectionGrpc.newStub(node.channel()).serverReflectionInfo(answers);
@@ -78,7 +78,7 @@ final class GrpcServerTest {
   }
 
   @Test
-  void healthFollowsTheNode() throws Exception {
+  void healthServiceReflectsNodeState() throws Exception {
     assertThat(health("")).isEqualTo(ServingStatus.SERVING);
     assertThat(health("broker.Broker")).isEqualTo(ServingStatus.SERVING);
     Received<HealthCheckRequest, HealthCheckResponse> watch = Received.all();
@@ -114,7 +114,7 @@ final class GrpcServerTest {
   }
 
   @Test
-  void peersCallsNeedTheNameOfTheCluster() {
+  void peerCallsRequireTheClusterName() {
     Refusal missing = Refusal.of(() -> deliverBroadcast(node.channel()));
     assertThat(missing.code()).isEqualTo(Code.PERMISSION_DENIED);
     assertThat(missing.reason()).isEqualTo("NOT_A_PEER");
@@ -131,7 +131,7 @@ final class GrpcServerTest {
   }
 
   @Test
-  void stoppingEndsSubscriptionsWithAStatusToRetryAndThenThePort() throws Exception {
+  void shutdownEndsSubscriptionsWithARetryableStatusAndClosesThePort() throws Exception {
     Received<SubscribeRequest, MessageResponse> subscriber = Received.all();
     node.asyncBroker()
         .subscribe(SubscribeRequest.newBuilder().setSubject("orders").build(), subscriber);
@@ -149,7 +149,7 @@ final class GrpcServerTest {
   }
 
   @Test
-  void callsThatTakeTooLongAreCutOffWhenStopping() throws Exception {
+  void shutdownCancelsCallsAfterTheTimeout() throws Exception {
     Received<SubscribeRequest, MessageResponse> subscriber = Received.all();
     node.asyncBroker()
         .subscribe(SubscribeRequest.newBuilder().setSubject("orders").build(), subscriber);

@@ -56,7 +56,7 @@ public final class HeldShard implements Shard {
     held.clear();
   }
 
-  /** Refuses the waiting publishes. */
+  /** Rejects the waiting publishes. */
   synchronized void fail(BrokerException refusal) {
     held.forEach(h -> h.outcome.completeExceptionally(refusal));
     held.clear();

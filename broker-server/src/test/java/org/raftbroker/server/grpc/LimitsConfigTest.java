@@ -61,14 +61,14 @@ final class LimitsConfigTest {
     "maxStreamsPerConnection, 0",
     "idempotencyWindow, 200h",
   })
-  void aValueOutOfRangeIsRefusedByName(String key, String value) {
+  void outOfRangeErrorNamesTheKey(String key, String value) {
     assertThatThrownBy(() -> read("limits: {" + key + ": " + value + "}\n"))
         .isInstanceOf(ConfigException.class)
         .hasMessageContaining("limits." + key + " is \"" + value + "\"");
   }
 
   @Test
-  void transportTakesMoreThanAnyRequestMayHave() {
+  void transportLimitExceedsTheRequestLimit() {
     LimitsConfig largest = TestLimits.with(Map.of("maxBodyBytes", 8 << 20));
     for (LimitsConfig limits : new LimitsConfig[] {LimitsConfig.DEFAULT, largest}) {
       assertThat(limits.maxRequestBytes()).isGreaterThan(limits.maxBodyBytes());

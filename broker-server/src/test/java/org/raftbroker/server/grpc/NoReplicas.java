@@ -6,7 +6,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.Reason;
 import org.raftbroker.raft.BackupSource;
 
-/** Answers as a node without replicas does. {@code BackupTest} has real ones. */
+/** Responds like a node without replicas. {@code BackupTest} uses real replicas. */
 final class NoReplicas implements BackupSource {
   @Override
   public CompletableFuture<Checkpoint> checkpoint(int shard, int shards) {

@@ -83,7 +83,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void refusedMessagesAreAnsweredInTheirPlaceAndTheOthersGoOn() throws Exception {
+  void rejectedMessagesGetErrorsInOrderAndOthersSucceed() throws Exception {
     started = TestNode.alone(directory);
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
@@ -112,11 +112,11 @@ final class PublishStreamTest {
   }
 
   @Test
-  void aUnaryPublishWhoseDeadlineEndsFirstTimesOut() {
+  void unaryPublishTimesOutAtItsDeadline() {
     started = nodeWithHeldShards(LimitsConfig.DEFAULT);
     PublishRequest request = PublishRequest.newBuilder().setSubject("orders").build();
 
-    // The node answers 100 ms before the deadline, which a busy machine may miss.
+    // The node responds 100 ms before the deadline, which a busy machine may miss.
     Awaitility.await()
         .atMost(30, TimeUnit.SECONDS)
         .until(
@@ -127,7 +127,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void failureOfAShardIsAnsweredInPlaceWithAHintToRetry() throws Exception {
+  void shardFailureReturnsRetryableErrorsInOrder() throws Exception {
     started = nodeWithHeldShards(LimitsConfig.DEFAULT);
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
@@ -145,7 +145,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void undecodableFrameEndsTheStreamAfterWhatCameBeforeIsAnswered() throws Exception {
+  void undecodableFrameEndsTheStreamAfterEarlierResponses() throws Exception {
     started = TestNode.alone(directory);
     Received<byte[], byte[]> answers = Received.all();
     StreamObserver<byte[]> requests =
@@ -180,7 +180,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void serverStopsReadingWhileTooManyMessagesAreUnanswered() throws Exception {
+  void serverStopsReadingWhileTooManyMessagesAreInFlight() throws Exception {
     started = nodeWithHeldShards(TestLimits.with(Map.of("maxUnansweredMessages", 100)));
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
@@ -191,7 +191,7 @@ final class PublishStreamTest {
               .addMessages(message("orders").toBuilder().setBody(KIB))
               .build());
     }
-    // The client sends 10 MB, which is far more than the windows of the connection allow.
+    // The client sends 10 MB, which is far more than the connection's flow-control windows allow.
     Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> heldMessages() >= 100);
     Awaitility.await()
         .during(300, TimeUnit.MILLISECONDS)
@@ -210,7 +210,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void serverStopsReadingWhileTooManyBytesAreUnanswered() throws Exception {
+  void serverStopsReadingWhileTooManyBytesAreInFlight() throws Exception {
     started = nodeWithHeldShards(TestLimits.with(Map.of("maxUnansweredBytes", 64 * 1024)));
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
@@ -234,7 +234,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void clientThatDoesNotReadItsAnswersIsNotReadFromEither() throws Exception {
+  void appliesBackpressureWhenTheClientDoesNotReadResponses() throws Exception {
     started = TestNode.alone(directory, TestLimits.with(Map.of("maxUnansweredMessages", 1000)));
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.byHand();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
@@ -242,7 +242,7 @@ final class PublishStreamTest {
     for (int i = 0; i < messages / 1000; i++) {
       PublishStreamRequest.Builder frame = PublishStreamRequest.newBuilder();
       for (int j = 0; j < 1000; j++) {
-        // These messages are refused, because refusals are large answers.
+        // Use invalid messages, because errors produce large responses.
         frame.addMessages(message("not allowed"));
       }
       requests.onNext(frame.build());
@@ -260,7 +260,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void halfClosedStreamAnswersEverythingBeforeItEnds() throws Exception {
+  void halfClosedStreamSendsAllResponsesBeforeClosing() throws Exception {
     started = nodeWithHeldShards(LimitsConfig.DEFAULT);
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
@@ -277,7 +277,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void answersOfAFrameWaitForTheOneBeforeIt() throws Exception {
+  void frameResponseWaitsForThePreviousFrame() throws Exception {
     started = nodeWithHeldShards(LimitsConfig.DEFAULT);
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     ClientCallStreamObserver<PublishStreamRequest> requests = open(answers);
@@ -304,7 +304,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void cancelledStreamIsForgotten() throws Exception {
+  void cancelledStreamIsReleased() throws Exception {
     started = nodeWithHeldShards(TestLimits.with(Map.of("maxStreamsPerConnection", 1)));
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     open(answers).onNext(frame("orders"));
@@ -329,7 +329,7 @@ final class PublishStreamTest {
   }
 
   @Test
-  void stoppingNodeAnswersWhatItReadAndEndsTheStream() throws Exception {
+  void stoppingNodeRespondsToReceivedFramesAndClosesTheStream() throws Exception {
     started = nodeWithHeldShards(LimitsConfig.DEFAULT);
     Received<PublishStreamRequest, PublishStreamResponse> answers = Received.all();
     open(answers).onNext(frame("orders"));
@@ -368,7 +368,7 @@ final class PublishStreamTest {
     return held.stream().mapToInt(HeldShard::heldMessages).sum();
   }
 
-  /** Returns subjects of different shards. The loop tries names until it finds one. */
+  /** Returns subjects that belong to different shards, found by trying successive names. */
   private String[] subjectsOfDifferentShards() {
     String first = "a0";
     for (int i = 1; ; i++) {

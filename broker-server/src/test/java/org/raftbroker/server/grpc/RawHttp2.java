@@ -14,10 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A client that can break every rule: it writes HTTP/2 frames directly to a socket. It sends them
- * when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full.
- */
+/** A client that can violate the protocol: it writes HTTP/2 frames directly to a socket. It sends them when {@link #awaitEnd} or {@link #await} is called, or when a buffer of 64 KiB is full. */
 final class RawHttp2 implements AutoCloseable {
   static final int DATA = 0;
   static final int HEADERS = 1;
@@ -64,7 +61,7 @@ final class RawHttp2 implements AutoCloseable {
     out.write(payload);
   }
 
-  /** Writes the headers of a call, with an additional header of so many bytes. */
+  /** Writes the headers of a call, with an additional header of {@code extraBytes} bytes. */
   void call(int stream, String path, int extraBytes) throws IOException {
     ByteArrayOutputStream block = new ByteArrayOutputStream();
     block.write(0x83); // :method POST

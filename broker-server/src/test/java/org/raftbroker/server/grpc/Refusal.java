@@ -14,10 +14,8 @@ import org.assertj.core.api.Assertions;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 
-/**
- * An error as a client sees it.
- *
- * @param field of the first violation in BadRequest; null without one
+/**  An error as a client sees it.
+ * @param field the field of the first violation in BadRequest; null if there is none
  * @param retryMillis null without RetryInfo
  */
 record Refusal(

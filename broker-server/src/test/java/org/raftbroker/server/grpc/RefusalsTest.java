@@ -36,7 +36,7 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.proto.admin.AdminGrpc;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 
-/** Every kind of wrong input, with the expected refusal. */
+/** Tests that each kind of invalid input gets the expected error. */
 @Tag("integration")
 final class RefusalsTest {
   @TempDir static Path directory;
@@ -189,7 +189,7 @@ final class RefusalsTest {
             Code.RESOURCE_EXHAUSTED,
             "BODY_TOO_LARGE",
             null),
-        // Ids, counts and start positions.
+        // IDs, counts and start positions.
         bad("Fetch", fetch("a", 0), Code.INVALID_ARGUMENT, "ID_INVALID", "id"),
         bad("Fetch", fetch("a", -1), Code.INVALID_ARGUMENT, "ID_INVALID", "id"),
         bad("Fetch", fetch("a", Long.MIN_VALUE), Code.INVALID_ARGUMENT, "ID_INVALID", "id"),
@@ -222,7 +222,7 @@ final class RefusalsTest {
 
   @ParameterizedTest(name = "{index} {0} {3}")
   @MethodSource("badInputs")
-  void badInputHasItsAnswer(
+  void invalidInputReturnsTheExpectedError(
       String method, byte[] request, Code code, String reason, @Nullable String field) {
     int errors = node.requests.errors.size();
 
@@ -238,7 +238,7 @@ final class RefusalsTest {
   }
 
   @Test
-  void bytesThatAreNoRequestAreTheClientsFault() {
+  void malformedRequestIsAClientError() {
     byte[] invalidUtf8 = {1 << 3 | 2, 2, (byte) 0xc3, (byte) 0x28};
     byte[] truncated = {1 << 3 | 2, 100, 'a'};
     byte[] noise = {(byte) 0xff, (byte) 0xff, (byte) 0xff, 7};
@@ -255,10 +255,10 @@ final class RefusalsTest {
   }
 
   @Test
-  void callWithoutOrWithTwoRequestsIsRefused() throws Exception {
+  void rejectsUnaryCallWithZeroOrTwoRequests() throws Exception {
     assertThat(unaryWith(0).reason()).isEqualTo("MALFORMED_REQUEST");
-    // The transport itself answers this call. It must end, and must not look like an error of the
-    // broker.
+    // The transport itself rejects this call. The call must end, and must not look like a broker
+    // error.
     assertThat(unaryWith(2).code()).isEqualTo(Code.CANCELLED);
   }
 
@@ -275,7 +275,7 @@ final class RefusalsTest {
   }
 
   @Test
-  void bodyThatGrowsWhenItIsUnpackedIsRefused() {
+  void rejectsBodyThatExceedsTheLimitAfterDecompression() {
     PublishRequest bomb = publish("a").toBuilder().setBody(zeros(200 << 20)).build();
 
     Refusal refusal =
@@ -306,7 +306,7 @@ final class RefusalsTest {
   }
 
   @Test
-  void compressedRequestIsTaken() {
+  void acceptsCompressedRequest() {
     assertThat(
             BrokerGrpc.newBlockingStub(node.channel())
                 .withCompression("gzip")
@@ -316,7 +316,7 @@ final class RefusalsTest {
   }
 
   @Test
-  void shardThatDoesNotExistIsRefused() {
+  void rejectsUnknownShard() {
     AdminGrpc.AdminBlockingStub admin = AdminGrpc.newBlockingStub(node.channel());
     for (int shard : new int[] {-1, 3}) {
       Refusal refusal =
@@ -337,7 +337,7 @@ final class RefusalsTest {
     assertThat(nobody.reason()).isEqualTo("TRANSFER_FAILED");
   }
 
-  /** Makes a publish call with so many requests, and returns its refusal. */
+  /** Makes a publish call with the given number of requests, and returns its error. */
   private static Refusal unaryWith(int requests) throws Exception {
     // Declared as a stream, because a unary client of this library always sends exactly one
     // request.

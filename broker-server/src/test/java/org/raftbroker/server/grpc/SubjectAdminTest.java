@@ -38,7 +38,7 @@ import org.raftbroker.proto.admin.SubjectSettings;
 import org.raftbroker.proto.admin.UpdateSubjectRequest;
 import org.raftbroker.raft.Shard;
 
-/** The operations on subjects, and their effects for clients. */
+/** Tests subject operations and their effects on clients. */
 @Tag("integration")
 final class SubjectAdminTest {
   private static final SubjectSettings NONE = SubjectSettings.getDefaultInstance();
@@ -82,7 +82,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aSubjectIsCreatedOnceAndByAPublishToo() {
+  void createFailsIfTheSubjectWasAlreadyCreatedOrPublishedTo() {
     create("a", NONE);
     publish("b", "x");
 
@@ -95,7 +95,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aReplicaThatIsBehindListsWhatWasAcknowledged() {
+  void laggingReplicaListsAcknowledgedSubjects() {
     node.close();
     node =
         TestNode.alone(directory.resolve("behind"), LimitsConfig.DEFAULT, SubjectAdminTest::behind);
@@ -121,7 +121,7 @@ final class SubjectAdminTest {
 
   @ParameterizedTest
   @CsvSource({"1", "2", "100"})
-  void oneLevelHasEachBranchOnceAndNoneOfDeletedSubjects(int pageSize) {
+  void levelListsEachBranchOnceAndOmitsDeletedSubjects(int pageSize) {
     PublishBatchRequest.Builder batch = PublishBatchRequest.newBuilder();
     IntStream.range(0, 300).forEach(i -> batch.addMessages(request("t.big." + i, "x")));
     assertThat(node.broker().publishBatch(batch.build()).getResultsCount()).isEqualTo(300);
@@ -151,7 +151,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void whatIsNotThereIsNotFound() {
+  void missingSubjectIsNotFound() {
     assertNotFound(Refusal.of(() -> describe("nobody")));
     assertNotFound(Refusal.of(() -> update("nobody", settings(1))));
     assertNotFound(Refusal.of(() -> purge("nobody", 0)));
@@ -165,7 +165,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void anUpdateLeavesAloneWhatItDoesNotName() {
+  void updateKeepsUnspecifiedSettings() {
     create(
         "orders",
         SubjectSettings.newBuilder().setMaxMessages(5).setDefaultExpirationSeconds(60).build());
@@ -186,7 +186,7 @@ final class SubjectAdminTest {
     "max_bytes, -1",
     "max_bytes, 1048575"
   })
-  void aSettingThatMakesNoSenseIsRefusedByName(String field, long value) {
+  void invalidSettingErrorNamesTheField(String field, long value) {
     SubjectSettings.Builder settings = SubjectSettings.newBuilder();
     switch (field) {
       case "default_expiration_seconds" -> settings.setDefaultExpirationSeconds((int) value);
@@ -207,14 +207,14 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void anUpdateOfNothingIsRefused() {
+  void rejectsEmptyUpdate() {
     create("orders", NONE);
 
     assertThat(Refusal.of(() -> update("orders", NONE)).reason()).isEqualTo("SETTING_INVALID");
   }
 
   @Test
-  void theNewestMessagesStayAndTheOthersAreGoneAtOnce() {
+  void limitKeepsTheNewestMessagesAndRemovesOthersImmediately() {
     create("orders", settings(3));
     for (int i = 1; i <= 5; i++) {
       publish("orders", "m" + i);
@@ -236,7 +236,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aSubjectWithoutAnExpirationOfItsOwnTakesThatOfItsSettings() {
+  void messageWithoutExpirationUsesTheSubjectDefault() {
     create(
         "orders",
         SubjectSettings.newBuilder()
@@ -252,7 +252,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aBodyThatIsTooLongForItsSubjectIsRefusedOnEveryWayIn() {
+  void everyPublishMethodEnforcesTheSubjectBodyLimit() {
     create("orders", SubjectSettings.newBuilder().setMaxBodyBytes(3).build());
     publish("orders", "123");
 
@@ -276,7 +276,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aPurgeGoesUpToAnIdAndIdsGoOn() {
+  void purgeRemovesUpToAnIdWithoutResettingIds() {
     for (int i = 1; i <= 5; i++) {
       publish("orders", "m" + i);
     }
@@ -296,7 +296,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aDeletedSubjectIsGoneAndItsIdsAreNotGivenOutAgain() {
+  void deleteRemovesTheSubjectWithoutReusingItsIds() {
     create("orders", settings(9));
     publish("orders", "a");
 
@@ -311,9 +311,9 @@ final class SubjectAdminTest {
     assertThat(Refusal.of(() -> create("orders", NONE)).reason()).isEqualTo("SUBJECT_EXISTS");
   }
 
-  /** In the past, each such subject left rows that were never deleted. */
+  /** Regression test: each such subject left rows that were never deleted. */
   @Test
-  void aDeletedSubjectThatNeverGaveOutAnIdLeavesNothing() {
+  void deletingAnUnusedSubjectLeavesNoRows() {
     create("orders", settings(9));
 
     assertThat(delete("orders")).isEqualTo(1);
@@ -327,8 +327,8 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void subjectsAreListedByNameWhateverTheirShard() {
-    // For the last two, Java's order of strings differs from that of UTF-8.
+  void listsSubjectsByNameAcrossShards() {
+    // For the last two names, Java's string order differs from UTF-8 byte order.
     List<String> inOrder = List.of("a", "a.b", "a.b.c", "b", "z", "ж", "\uFFFD", "😀");
     List.of("z", "😀", "a.b", "ж", "b", "a", "\uFFFD", "a.b.c").forEach(n -> publish(n, "x"));
 
@@ -344,7 +344,7 @@ final class SubjectAdminTest {
   }
 
   @Test
-  void aPageThatMakesNoSenseIsRefused() {
+  void rejectsInvalidPageParameters() {
     Refusal tooLarge =
         Refusal.of(() -> list(ListSubjectsRequest.newBuilder().setPageSize(1_001).build()));
     assertThat(tooLarge.reason()).isEqualTo("PAGE_INVALID");
@@ -432,7 +432,7 @@ final class SubjectAdminTest {
     return (message.getExpiresAtMillis() - message.getPublishedAtMillis()) / 1_000;
   }
 
-  /** Returns the bodies of all messages that a subscriber from the earliest message on receives. */
+  /** Returns the bodies received by a subscriber that starts at the earliest message. */
   private List<String> replay(String subject) {
     List<String> bodies = new ArrayList<>();
     var messages =

@@ -8,7 +8,7 @@ import java.util.Map;
 final class TestLimits {
   private TestLimits() {}
 
-  /** Returns the default limits with some changes, by name. */
+  /** Returns the default limits with the named values overridden. */
   static LimitsConfig with(Map<String, ?> values) {
     RecordComponent[] limits = LimitsConfig.class.getRecordComponents();
     Object[] arguments = new Object[limits.length];

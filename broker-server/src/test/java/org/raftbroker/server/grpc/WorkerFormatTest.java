@@ -28,7 +28,7 @@ class WorkerFormatTest {
     "RELEASE, -1, 0, delay_millis is -1",
     "EXTEND, 0, 31622400001, lease_millis is 31622400001"
   })
-  void refusesATimeOfAnotherActionOrOutOfRange(Action action, long delay, long lease, String text) {
+  void rejectsInapplicableOrOutOfRangeDuration(Action action, long delay, long lease, String text) {
     assertThatThrownBy(() -> WorkerFormat.checked(List.of(settlement(action, delay, lease)), 1))
         .isInstanceOf(BrokerException.class)
         .hasMessageStartingWith(text);

@@ -53,7 +53,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void aLivingProcessIsHealthy() throws Exception {
+  void runningProcessIsHealthy() throws Exception {
     HttpResponse<String> response = get("/healthz");
 
     assertThat(response.statusCode()).isEqualTo(200);
@@ -61,7 +61,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void readinessIsAskedEachTimeAndNamesItsReasons() throws Exception {
+  void readinessIsEvaluatedPerRequestAndListsReasons() throws Exception {
     HttpResponse<String> before = get("/readyz");
     readiness = new Readiness(false, List.of("shard 0 has no leader", "a \"quoted\" one"));
     HttpResponse<String> after = get("/readyz");
@@ -76,7 +76,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void metricsAreInPrometheusText() throws Exception {
+  void servesMetricsInPrometheusTextFormat() throws Exception {
     metrics.onPublished(3, 300, 1_000_000);
 
     HttpResponse<String> response = get("/metrics");
@@ -98,14 +98,14 @@ class HttpFrontTest {
   }
 
   @Test
-  void anythingElseIsNotFound() throws Exception {
+  void unknownPathIsNotFound() throws Exception {
     assertThat(get("/metrics/").statusCode()).isEqualTo(404);
     assertThat(get("/%2e%2e/etc/passwd").statusCode()).isEqualTo(404);
     assertThat(get("/healthz?verbose").statusCode()).isEqualTo(200);
   }
 
   @Test
-  void onlyGetAndHeadAreAnswered() throws Exception {
+  void allowsOnlyGetAndHead() throws Exception {
     HttpResponse<String> response =
         client.send(
             request("/healthz")
@@ -118,7 +118,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void headHasTheLengthAndNoBody() throws Exception {
+  void headReturnsContentLengthWithoutBody() throws Exception {
     HttpResponse<String> response =
         client.send(
             request("/healthz").method("HEAD", HttpRequest.BodyPublishers.noBody()).build(),
@@ -130,7 +130,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void aFailureIsAnswered() throws Exception {
+  void handlerFailureReturnsAnErrorResponse() throws Exception {
     Address other = freeAddress();
     HttpFront broken =
         new HttpFront(
@@ -157,7 +157,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void garbageEndsItsConnectionOnly() throws Exception {
+  void malformedRequestClosesOnlyItsConnection() throws Exception {
     for (String garbage :
         List.of(
             "\u0000\u0001\u0002\r\n\r\n",
@@ -165,7 +165,7 @@ class HttpFrontTest {
             "GET / HTTP/1.1\r\nContent-Length: x\r\n\r\n")) {
       try (Socket socket = connect()) {
         send(socket, garbage);
-        // The server may answer anything, but must close the connection.
+        // The server may send any response, but must close the connection.
         socket.getInputStream().readAllBytes();
       }
     }
@@ -174,7 +174,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void slowClientsDoNotBlockOthersAndAreCut() throws Exception {
+  void slowClientsAreDisconnectedAndDoNotBlockOthers() throws Exception {
     List<Socket> slow = new ArrayList<>();
     try {
       for (int i = 0; i < 3 * LIMITS.threads(); i++) {
@@ -194,9 +194,9 @@ class HttpFrontTest {
     }
   }
 
-  /** In the past, 130 such connections blocked the probes of a healthy node. */
+  /** Regression test: 130 such connections blocked the probes of a healthy node. */
   @Test
-  void silentConnectionsMakeRoomForProbes() throws Exception {
+  void evictsSilentConnectionsForProbes() throws Exception {
     List<Socket> silent = new ArrayList<>();
     try {
       for (int i = 0; i < 130; i++) {
@@ -212,9 +212,9 @@ class HttpFrontTest {
     }
   }
 
-  /** A connection with a request in progress was once never replaced. */
+  /** Regression test: a connection with a request in progress was never evicted. */
   @Test
-  void unfinishedRequestsMakeRoomForProbes() throws Exception {
+  void evictsUnfinishedRequestsForProbes() throws Exception {
     List<Socket> busy = new ArrayList<>();
     try {
       for (int i = 0; i < HttpFront.MAX_CONNECTIONS; i++) {
@@ -252,7 +252,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void requestsOfOneConnectionAreAnsweredInTurn() throws Exception {
+  void servesSequentialRequestsOnOneConnection() throws Exception {
     try (Socket socket = connect()) {
       for (String path : List.of("/healthz", "/nothing", "/metrics")) {
         send(socket, "GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -264,7 +264,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void scrapesRunSideBySide() {
+  void scrapesRunConcurrently() {
     List<CompletableFuture<HttpResponse<String>>> scrapes = new ArrayList<>();
     for (int i = 0; i < 40; i++) {
       scrapes.add(
@@ -280,7 +280,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void aTakenAddressIsNamedWithTheKeyToChange() {
+  void addressInUseErrorNamesTheSetting() {
     HttpFront second = new HttpFront(address, LIMITS, metrics, () -> readiness, Pages.NONE, null);
 
     assertThatThrownBy(second::start)
@@ -294,7 +294,7 @@ class HttpFrontTest {
   }
 
   @Test
-  void anAddressOfAnotherMachineIsNamedWithTheKeyToChange() {
+  void nonLocalAddressErrorNamesTheSetting() {
     HttpFront elsewhere =
         new HttpFront(
             new Address("no-such-host.invalid", 9391),

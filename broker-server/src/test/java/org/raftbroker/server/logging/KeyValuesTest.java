@@ -31,13 +31,13 @@ class KeyValuesTest {
   }
 
   @Test
-  void anEventStaysOnItsLine() {
+  void eventStaysOnOneLine() {
     assertThat(render("cause", "one\ntwo\r\tthree\u001b[31m"))
         .isEqualTo(" cause=\"one\\ntwo\\r\\tthree\\u001b[31m\"");
   }
 
   @Test
-  void whatIsNotThereIsSaidSo() {
+  void formatsNullValues() {
     assertThat(render("leader", null)).isEqualTo(" leader=null");
   }
 
@@ -51,7 +51,7 @@ class KeyValuesTest {
   }
 
   @Test
-  void anEventWithoutPairsHasNoTail() {
+  void eventWithoutPairsHasNoSuffix() {
     assertThat(keyValues.convert(new LoggingEvent())).isEmpty();
   }
 

@@ -10,9 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**
- * The real {@code logback.xml} in a real process. Checks what an operator sees on standard error.
- */
+/** Runs the real {@code logback.xml} in a real process. Checks what an operator sees on standard error. */
 @Tag("integration")
 class LogFormatTest {
   private static final String TIME = "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z ";
@@ -34,7 +32,7 @@ class LogFormatTest {
   }
 
   @Test
-  void jsonIsOneObjectALine() throws Exception {
+  void jsonFormatWritesOneObjectPerLine() throws Exception {
     List<String> lines = standardError(Map.of("BROKER_LOG_FORMAT", "json"));
 
     assertThat(lines).hasSize(3).allMatch(line -> line.startsWith("{") && line.endsWith("}"));
@@ -46,7 +44,7 @@ class LogFormatTest {
   }
 
   @Test
-  void theLevelIsOfTheBrokersOwnLoggers() throws Exception {
+  void logLevelAppliesToBrokerLoggers() throws Exception {
     List<String> lines = standardError(Map.of("BROKER_LOG_LEVEL", "DEBUG"));
 
     assertThat(lines).anyMatch(line -> line.matches(TIME + "DEBUG .* one request"));

@@ -19,7 +19,7 @@ public abstract class DynamicMembershipTest {
 
   private Fleet fleet;
 
-  /** Returns a fleet whose members use the first started one as their contact. */
+  /** Returns a fleet whose members use the first started member as their contact. */
   protected abstract Fleet newFleet() throws Exception;
 
   @BeforeEach
@@ -37,7 +37,7 @@ public abstract class DynamicMembershipTest {
   }
 
   @Test
-  void membersThatNobodyListsAreFoundWithAllTheirAddresses() throws Exception {
+  void discoversUnlistedMembersWithAllTheirAddresses() throws Exception {
     Member one = fleet.member("n1");
     Member two = fleet.member("n2");
     Member three = fleet.member("n3").withDisk("0d7ffea0-7a5a-4d7c-8d0a-8d0a0d7ffea0");
@@ -50,7 +50,7 @@ public abstract class DynamicMembershipTest {
   }
 
   @Test
-  void oneThatStopsSaysSo() throws Exception {
+  void stoppingMemberAnnouncesItsShutdown() throws Exception {
     Member two = fleet.member("n2");
     Membership here = fleet.start(fleet.member("n1"));
     Membership there = fleet.start(two);
@@ -63,7 +63,7 @@ public abstract class DynamicMembershipTest {
   }
 
   @Test
-  void oneThatLeavesForGoodIsToldFromOneThatStops() throws Exception {
+  void distinguishesLeavingFromStopping() throws Exception {
     Member two = fleet.member("n2");
     Membership here = fleet.start(fleet.member("n1"));
     Membership there = fleet.start(two);
@@ -77,7 +77,7 @@ public abstract class DynamicMembershipTest {
   }
 
   @Test
-  void oneThatIsKilledHasFailedAndStaysKnown() throws Exception {
+  void killedMemberIsMarkedFailedAndStaysListed() throws Exception {
     Member two = fleet.member("n2");
     Member three = fleet.member("n3");
     Membership here = fleet.start(fleet.member("n1"));
@@ -95,7 +95,7 @@ public abstract class DynamicMembershipTest {
   }
 
   @Test
-  void oneThatWasKilledComesBackWithOtherAddresses() throws Exception {
+  void killedMemberRejoinsWithNewAddresses() throws Exception {
     Member first = fleet.member("n2");
     Member second = fleet.member("n2");
     Membership here = fleet.start(fleet.member("n1"));
@@ -111,7 +111,7 @@ public abstract class DynamicMembershipTest {
   }
 
   @Test
-  void changesAreToldOnceAndInOrder() throws Exception {
+  void reportsChangesOnceAndInOrder() throws Exception {
     Member two = fleet.member("n2");
     Membership here = fleet.start(fleet.member("n1"));
     RecordedChanges changes = RecordedChanges.of(here);
@@ -135,7 +135,7 @@ public abstract class DynamicMembershipTest {
   }
 
   @Test
-  void closingTwiceDoesNothingMore() throws Exception {
+  void closeIsIdempotent() throws Exception {
     Membership alone = fleet.start(fleet.member("n1"));
 
     alone.close();

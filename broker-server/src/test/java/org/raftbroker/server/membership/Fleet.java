@@ -21,7 +21,7 @@ public interface Fleet extends AutoCloseable {
 
   /** A member that a test can kill. */
   interface Victim {
-    /** Kills the member at once, without a goodbye. */
+    /** Kills the member without a graceful shutdown. */
     void kill();
   }
 }

@@ -41,7 +41,7 @@ final class MembershipTest {
   }
 
   @Test
-  void theSameNewsTwiceIsOneChange() {
+  void duplicateReportsProduceOneChange() {
     membership.report(member("n1", 1), Presence.UP);
     membership.report(member("n1", 1), Presence.UP);
     membership.report(member("n1", 1), Presence.FAILED);
@@ -51,7 +51,7 @@ final class MembershipTest {
   }
 
   @Test
-  void otherAddressesAreAChangeOfOneThatIsUpOnly() {
+  void reportsAddressChangesOnlyForLiveMembers() {
     membership.report(member("n1", 1), Presence.UP);
     membership.report(member("n1", 2), Presence.UP);
     membership.report(member("n1", 2), Presence.STOPPED);
@@ -62,7 +62,7 @@ final class MembershipTest {
   }
 
   @Test
-  void oneThatSaidGoodByeIsNotCalledFailedBecauseItIsGone() {
+  void gracefullyStoppedMemberIsNotMarkedFailed() {
     membership.report(member("n1", 1), Presence.UP);
     membership.report(member("n3", 1), Presence.UP);
     membership.report(member("n1", 1), Presence.STOPPED);
@@ -74,7 +74,7 @@ final class MembershipTest {
   }
 
   @Test
-  void aGoodByeThatComesLateCounts() {
+  void acceptsALateGoodbyeMessage() {
     membership.report(member("n1", 1), Presence.UP);
     membership.reportAll(List.of());
     membership.report(member("n1", 1), Presence.STOPPED);
@@ -86,7 +86,7 @@ final class MembershipTest {
   }
 
   @Test
-  void oneThatLeftMayComeBack() {
+  void departedMemberMayRejoin() {
     membership.report(member("n1", 1), Presence.LEFT);
     membership.report(member("n1", 2), Presence.UP);
 
@@ -94,7 +94,7 @@ final class MembershipTest {
   }
 
   @Test
-  void onlyMembersThatAreNotListedAreForgotten() {
+  void forgetsOnlyUnlistedMembers() {
     membership.report(member("n1", 1), Presence.FAILED);
     membership.report(member("n7", 1), Presence.UP);
     membership.report(member("n8", 1), Presence.UP);
@@ -115,7 +115,7 @@ final class MembershipTest {
   }
 
   @Test
-  void theMapSaysWhereOneIsThatIsOutOfSightAndNobodyInItIsForgotten() {
+  void mapSuppliesAddressesOfUnreachableMembersAndKeepsThemListed() {
     membership.report(member("n7", 1), Presence.UP);
     membership.reportMapped(List.of(member("n7", 2), member("n8", 2)));
     assertThat(membership.members())
@@ -138,7 +138,7 @@ final class MembershipTest {
   }
 
   @Test
-  void whoWasScaledAwayHasLeftUnlessItIsUp() {
+  void scaledDownMemberHasLeftUnlessItIsUp() {
     membership.report(member("n1", 1), Presence.UP);
     membership.report(member("n3", 1), Presence.STOPPED);
     membership.reportScaledAway(Set.of("n1", "n3"));
@@ -157,7 +157,7 @@ final class MembershipTest {
   }
 
   @Test
-  void ofAListAllAreTakenForUp() {
+  void staticMembersAreAssumedUp() {
     Membership fixed = StaticMembership.of(SELF.withDisk("d"), List.of(member("n3", 1), SELF));
     fixed.reportMapped(List.of(member("n3", 2), member("n4", 2)));
 
@@ -169,7 +169,7 @@ final class MembershipTest {
   }
 
   @Test
-  void whatOthersSayOfThisNodeIsIgnored() {
+  void ignoresReportsAboutTheLocalNode() {
     membership.report(member("n2", 9), Presence.LEFT);
     membership.reportAll(List.of());
 
@@ -178,7 +178,7 @@ final class MembershipTest {
   }
 
   @Test
-  void aListenerThatFailsDoesNotKeepTheOthersFromKnowing() {
+  void failingListenerDoesNotAffectOtherListeners() {
     membership.watch(
         change -> {
           throw new IllegalStateException("a defect");
@@ -193,7 +193,7 @@ final class MembershipTest {
   }
 
   @Test
-  void aDiskIdIsOfBoundedLength() {
+  void limitsDiskIdLength() {
     assertThatThrownBy(() -> SELF.withDisk("x".repeat(37)))
         .hasMessageContaining("has more than 36 characters");
   }

@@ -12,7 +12,7 @@ import org.awaitility.Awaitility;
 public final class RecordedChanges implements Consumer<MemberChange> {
   private final List<String> lines = new CopyOnWriteArrayList<>();
 
-  /** Starts to listen. */
+  /** Starts recording. */
   public static RecordedChanges of(Membership membership) {
     RecordedChanges changes = new RecordedChanges();
     membership.watch(changes);
@@ -28,9 +28,7 @@ public final class RecordedChanges implements Consumer<MemberChange> {
     return lines;
   }
 
-  /**
-   * Waits for as many changes, because listeners are notified a moment later, and compares them.
-   */
+  /** Waits for the expected number of changes, because listeners are notified after a short delay, and then compares them. */
   public void expect(String... wanted) {
     Awaitility.await("as many changes are reported")
         .atMost(Duration.ofSeconds(10))

@@ -65,7 +65,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void activityCountsTheSame() {
+  void activityMatchesTheMetrics() {
     metrics.onPublished(3, 300, 2 * MILLISECOND);
     metrics.onDelivered(2, 500);
     metrics.onFetched(120, 7 * MILLISECOND);
@@ -120,7 +120,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void batchesOfGroupCommitAreMeasured() {
+  void measuresGroupCommitBatches() {
     metrics.onCommitted(0, 1, 300, MILLISECOND);
     metrics.onCommitted(2, 400, 120_000, 20 * MILLISECOND);
     metrics.onRetry(2, "no leader");
@@ -158,7 +158,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void namesThatClientsMakeUpAddNoSeries() {
+  void clientSuppliedNamesAddNoSeries() {
     for (int i = 0; i < 1_000; i++) {
       metrics.onError("Made" + i, Status.Code.UNIMPLEMENTED, "UP_" + i);
     }
@@ -170,7 +170,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void eachShardShowsItsReplica() {
+  void exportsReplicaMetricsPerShard() {
     metrics.watch(
         new FixedShards(
             List.of(
@@ -234,7 +234,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void aScrapeAsksEachShardOnce() {
+  void scrapeQueriesEachShardOnce() {
     ScriptedShard shard =
         new ScriptedShard(
             new ReplicaStatus(
@@ -274,7 +274,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void subscriptionsShowTheirLag() {
+  void exportsSubscriptionLag() {
     metrics.watch(new ScriptedDelivery(5, new Lag(40, 90)));
 
     assertThat(scrape())
@@ -284,7 +284,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void theDiskOfTheDataIsShown(@TempDir Path dataDir) {
+  void exportsDataDiskMetrics(@TempDir Path dataDir) {
     metrics.watch(dataDir, 1 << 20);
 
     assertThat(scrape())
@@ -293,14 +293,14 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void aDiskThatCannotBeAskedIsNotCalledFull() {
+  void unreadableDiskIsNotReportedAsFull() {
     metrics.watch(Path.of("not", "there"), 1 << 20);
 
     assertThat(scrape()).contains("\nbroker_disk_free_bytes NaN\n");
   }
 
   @Test
-  void theProcessIsShown() {
+  void exportsProcessMetrics() {
     assertThat(scrape())
         .containsPattern("\nbroker_build_info\\{java=\"[^\"]+\",version=\"[^\"]+\"} 1\n")
         .contains("\njvm_memory_used_bytes{area=\"heap\"")
@@ -313,7 +313,7 @@ class BrokerMetricsTest {
   }
 
   @Test
-  void everyNameOfOursIsWellFormedAndExplained() {
+  void everyBrokerMetricHasAValidNameAndHelpText() {
     metrics.onError("Publish", Status.Code.INTERNAL, "");
     String text = scrape();
 

@@ -12,7 +12,7 @@ import org.raftbroker.message.BrokerException;
 import org.raftbroker.message.StoredMessage;
 import org.raftbroker.message.Subject;
 
-/** A delivery that only returns its numbers. */
+/** A stub delivery that returns fixed statistics. */
 record ScriptedDelivery(int subscriptions, Lag lag) implements Delivery {
   @Override
   public List<SubscriptionStatus> furthestBehind(int limit) {

@@ -38,7 +38,7 @@ import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.StaticMembership;
 import org.raftbroker.storage.Outcome;
 
-/** Two nodes and the connections between them. */
+/** Tests the connections between two nodes. */
 @Tag("integration")
 final class PeerConnectionsTest {
   private static final Subject ORDERS = new Subject("orders");
@@ -64,7 +64,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void forwardedSubmissionsAreAnsweredAndKeepTheirOrder() throws Exception {
+  void forwardedSubmissionsCompleteInOrder() throws Exception {
     start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
     List<CompletableFuture<List<Outcome>>> answers = new ArrayList<>();
     for (int i = 0; i < 1000; i++) {
@@ -80,7 +80,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void forwardingOutlivesTheClientsCallThatItBeganIn() throws Exception {
+  void forwardingOutlivesTheOriginatingClientCall() throws Exception {
     start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
     Context.CancellableContext call = Context.current().withCancellation();
     get(call.call(() -> here.peers.forward("n2", 0, List.of(submission("a")))));
@@ -91,7 +91,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void refusalOfThePeerFailsItsCallOnly() throws Exception {
+  void peerRejectionFailsOnlyThatCall() throws Exception {
     start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
     CompletableFuture<List<Outcome>> bad = here.peers.forward("n2", 99, List.of(submission("a")));
     CompletableFuture<List<Outcome>> good = here.peers.forward("n2", 0, List.of(submission("a")));
@@ -101,7 +101,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void peerThatIsDownFailsCallsAtOnceAndIsFoundSoonAfterItIsUp() throws Exception {
+  void failsFastWhileAPeerIsDownAndReconnectsPromptly() throws Exception {
     assertThatThrownBy(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))))
         .hasMessageContaining("UNAVAILABLE");
     start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
@@ -113,9 +113,9 @@ final class PeerConnectionsTest {
         .until(() -> get(here.peers.forward("n2", 0, List.of(submission("a")))).size() == 1);
   }
 
-  /** A node that had been called before its start counted as not confirming a new key. */
+  /** Regression test: a node that had been called before it started was reported as not confirming a new key. */
   @Test
-  void aFailureToConnectBeforeAPeerWasUpDoesNotFailTheQuestionForItsMap() throws Exception {
+  void earlierConnectionFailureDoesNotFailAMapRequest() throws Exception {
     assertThatThrownBy(() -> get(here.peers.awaitMap("n2", 0))).hasMessageContaining("UNAVAILABLE");
     start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
 
@@ -123,7 +123,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void brokenConnectionFailsWhatIsUnderWay() throws Exception {
+  void brokenConnectionFailsInFlightCalls() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT, this::hold);
     CompletableFuture<List<Outcome>> one = here.peers.forward("n2", 0, List.of(submission("a")));
     CompletableFuture<List<Outcome>> two = here.peers.forward("n2", 1, List.of(submission("a")));
@@ -139,7 +139,7 @@ final class PeerConnectionsTest {
    * A call on a stream that was just cancelled must fail like the others, not as an internal error.
    */
   @Test
-  void callsThatMeetAStreamBeingGivenUpFailLikeTheOthers() throws Exception {
+  void callsRacingWithStreamCancellationFailLikeOtherCalls() throws Exception {
     TestNode impatient = start("n2", IMPATIENT, UnaryOperator.identity());
     here.close();
     nodes.remove(here);
@@ -156,7 +156,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void peerThatDoesNotAnswerIsGivenUp() throws Exception {
+  void timesOutUnresponsivePeer() throws Exception {
     TestNode impatient = start("n2", IMPATIENT, UnaryOperator.identity());
     here.close();
     nodes.remove(here);
@@ -165,13 +165,13 @@ final class PeerConnectionsTest {
         impatient.peers.forward("n1", 0, List.of(submission("a")));
 
     assertThatThrownBy(() -> get(call)).hasMessageContaining("no answer within");
-    // The next call uses a new stream. Its answer may be too late, too, so only its arrival counts.
+    // The next call uses a new stream. Its response may be too late, too, so only its arrival counts.
     var unused = impatient.peers.forward("n1", 0, List.of(submission("b"), submission("c")));
     Awaitility.await().until(() -> heldMessages() >= 2);
   }
 
   @Test
-  void nobodyIsReachedOutsideOfTheMembershipOrAfterTheEnd() {
+  void callsFailForUnknownMembersAndAfterClose() {
     assertThatThrownBy(() -> get(here.peers.forward("n9", 0, List.of(submission("a")))))
         .hasMessageContaining("n9");
     here.peers.close();
@@ -180,7 +180,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void oneThatMovedIsReachedAtItsNewAddress() throws Exception {
+  void reachesMovedPeerAtItsNewAddress() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
     Membership membership = StaticMembership.of(first, List.of());
     PeerConnections peers =
@@ -201,7 +201,7 @@ final class PeerConnectionsTest {
   }
 
   @Test
-  void broadcastReachesSubscribersOfEveryNodeAndCountsTheNodesThatItDoesNot() throws Exception {
+  void broadcastReachesAllNodesAndCountsUnreachableNodes() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
     LinkedBlockingQueue<MessageResponse> received = new LinkedBlockingQueue<>();
     subscribe(here, received);
@@ -237,7 +237,7 @@ final class PeerConnectionsTest {
    * succeed.
    */
   @Test
-  void nodeThatStopsDoesNotWaitForItsPeers() throws Exception {
+  void stoppingNodeDoesNotWaitForItsPeers() throws Exception {
     TestNode there = start("n2", PeerConfig.DEFAULT, UnaryOperator.identity());
     get(there.peers.forward("n1", 0, List.of(submission("a"))));
 

@@ -107,7 +107,7 @@ final class RecoveryPlannerTest {
   }
 
   @Test
-  void anotherClustersBackupIsNoSourceForSurvivors() throws IOException {
+  void survivorsDoNotUseAnotherClustersBackup() throws IOException {
     RecoveryPlanner planner =
         planner(
             List.of(

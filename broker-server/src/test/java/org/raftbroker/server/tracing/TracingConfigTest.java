@@ -33,7 +33,7 @@ final class TracingConfigTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"collector:4318", "grpc://collector:4317", "http://", "http://a b", "http://c/v1"})
-  void whatIsNoAddressOfACollectorIsRefused(String endpoint) {
+  void rejectsInvalidCollectorEndpoint(String endpoint) {
     assertThatThrownBy(() -> read("tracing: {endpoint: '" + endpoint + "'}"))
         .isInstanceOf(ConfigException.class)
         .hasMessageContaining("tracing.endpoint")

@@ -22,7 +22,7 @@ final class AliasingMarshallerTest {
       new AliasingMarshaller<>(PublishRequest.getDefaultInstance());
 
   @Test
-  void readsWhatItWrote() {
+  void roundTripsAMessage() {
     assertThat(marshaller.parse(marshaller.stream(MESSAGE))).isEqualTo(MESSAGE);
     assertThat(marshaller.parse(new ByteArrayInputStream(MESSAGE.toByteArray())))
         .isEqualTo(MESSAGE);
@@ -33,14 +33,14 @@ final class AliasingMarshallerTest {
     byte[] received = MESSAGE.toByteArray();
     PublishRequest message = AliasingMarshaller.parse(PublishRequest.parser(), received);
 
-    // Change the received bytes, to find out whether the message shares them.
+    // Overwrite the received bytes, to find out whether the message shares them.
     Arrays.fill(received, (byte) 'x');
 
     assertThat(message.getBody().toStringUtf8()).isEqualTo("xxxx");
   }
 
   @Test
-  void bytesThatAreNoMessageAreRefused() {
+  void rejectsMalformedMessage() {
     assertThatThrownBy(() -> marshaller.parse(new ByteArrayInputStream(new byte[] {1, -1, -1})))
         .isInstanceOf(StatusRuntimeException.class)
         .hasMessageContaining("INVALID_ARGUMENT");

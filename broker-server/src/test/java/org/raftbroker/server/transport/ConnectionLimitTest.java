@@ -10,7 +10,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** A port once rejected every new connection while one client kept all its slots busy. */
+/** Regression tests: a port rejected every new connection while one client kept all its slots busy. */
 final class ConnectionLimitTest {
   private static final int MAX = 32;
 
@@ -19,7 +19,7 @@ final class ConnectionLimitTest {
   private final List<EmbeddedChannel> all = new ArrayList<>();
 
   @Test
-  void theClientWithTheMostConnectionsMakesRoom() {
+  void evictsFromTheClientWithTheMostConnections() {
     List<EmbeddedChannel> before = connect(5, "127.0.0.1", "shop");
     connect(100, "127.0.0.1", "greedy");
 

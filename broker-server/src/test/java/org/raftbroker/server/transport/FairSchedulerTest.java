@@ -34,7 +34,7 @@ final class FairSchedulerTest {
   }
 
   @Test
-  void clientsGetEqualTimeWhateverTheirTasksCost() {
+  void clientsGetEqualTimeRegardlessOfTaskCost() {
     for (int i = 0; i < 100; i++) {
       scheduler.submit("greedy", task("expensive", 10));
       scheduler.submit("modest", task("cheap", 1));

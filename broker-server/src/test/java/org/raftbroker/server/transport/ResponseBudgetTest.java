@@ -23,9 +23,9 @@ final class ResponseBudgetTest {
     loops.close(Duration.ofSeconds(5));
   }
 
-  /** The budget was once shared per connection, so twelve connections of one key used it up. */
+  /** Regression test: the budget was divided per connection, so twelve connections of one key exhausted it. */
   @Test
-  void oneClientGetsAboutHalfHoweverManyConnectionsItOpens() {
+  void limitsAClientToAboutHalfRegardlessOfConnectionCount() {
     for (int i = 0; i < 100; i++) {
       fill(new Flow("greedy"));
     }

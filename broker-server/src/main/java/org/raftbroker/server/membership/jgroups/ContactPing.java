@@ -16,10 +16,7 @@ import org.raftbroker.config.Address;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Searches for members at the contacts, and at more that a supplier has. Names are resolved each
- * time: in a container network, a name exists only while its node runs, and its address can change.
- */
+/** Discovers members through the configured contacts and additional contacts from a supplier. Names are resolved each time: in a container network, a name exists only while its node runs, and its address can change. */
 final class ContactPing extends TCPPING {
   private static final Logger logger = LoggerFactory.getLogger(ContactPing.class);
 
@@ -27,7 +24,7 @@ final class ContactPing extends TCPPING {
   private final Supplier<List<Address>> moreContacts;
 
   ContactPing(List<Address> contacts, Supplier<List<Address>> moreContacts) {
-    // JGroups identifies protocols by a number for each class; this subclass uses that of TCPPING.
+    // JGroups identifies each protocol class by a numeric ID. This subclass reuses TCPPING's ID.
     setId(ClassConfigurator.getProtocolId(TCPPING.class));
     this.contacts = contacts;
     this.moreContacts = moreContacts;

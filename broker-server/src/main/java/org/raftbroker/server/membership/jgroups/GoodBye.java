@@ -3,7 +3,7 @@ package org.raftbroker.server.membership.jgroups;
 import java.util.Optional;
 import org.jgroups.Message;
 
-/** What a member sends before it stops or leaves, and the answer. One byte each on the wire. */
+/** The message that a member sends before it stops or leaves, and its acknowledgement. Each is one byte on the wire. */
 enum GoodBye {
   STOPPING(1),
   LEAVING(2),
@@ -19,7 +19,7 @@ enum GoodBye {
     return new byte[] {code};
   }
 
-  /** Returns the word in a message; empty if only another version knows it. */
+  /** Decodes a message. Returns empty for a value that this version does not know. */
   static Optional<GoodBye> of(Message message) {
     if (message.getLength() > 0) {
       byte code = message.getArray()[message.getOffset()];

@@ -19,39 +19,36 @@ import org.jgroups.stack.Protocol;
 import org.raftbroker.config.Address;
 import org.raftbroker.tls.NodeCredentials;
 
-/** The JGroups protocols of this node, from the transport upwards, and their settings. */
+/** This node's JGroups protocol stack, from the transport upwards. */
 final class GossipStack {
-  /** Longest delay when a node tries to reach one that is gone. */
+  /** Maximum time spent connecting to an unreachable node. */
   private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
 
-  /** How long a starting node waits for an answer of the others. */
+  /** How long a starting node waits for a response from other nodes. */
   private static final long JOIN_TIMEOUT_MILLIS = 1_000;
 
-  /** After these attempts it forms its own cluster, which MERGE3 later merges with the others. */
+  /** After this many attempts, the node forms its own cluster, which MERGE3 later merges with the others. */
   private static final int JOIN_ATTEMPTS = 3;
 
-  /**
-   * How soon separated parts of the cluster find each other again: within 1.6 times the larger
-   * interval. Nodes that start at the same moment are such parts at first.
-   */
+  /** Partitioned subgroups rediscover each other within 1.6 times the maximum interval. Nodes that start simultaneously initially form such subgroups. */
   private static final long MERGE_MIN_INTERVAL_MILLIS = 500;
 
   private static final long MERGE_MAX_INTERVAL_MILLIS = 1_500;
 
-  /** The same for a node that has found others: each search asks every known node. */
+  /** The maximum interval once a node has found other members. It is longer because each search queries every known node. */
   private static final long MERGE_MAX_INTERVAL_TOGETHER_MILLIS = 6_000;
 
-  /** How long a suspected member may take to answer before it counts as failed. */
+  /** How long a suspected member may take to respond before it counts as failed. */
   private static final long VERIFY_TIMEOUT_MILLIS = 500;
 
-  /** Heartbeats within one failure timeout, so that a single lost one does no harm. */
+  /** Heartbeats per failure timeout, so that a single lost heartbeat is harmless. */
   private static final int HEARTBEATS = 4;
 
   private static final int MAX_THREADS = 16;
 
   private GossipStack() {}
 
-  /** Returns the protocols of a node at {@code bind}, which others reach at {@code advertised}. */
+  /** Returns the protocol stack for a node that listens on {@code bind}, which others reach at {@code advertised}. */
   static List<Protocol> of(
       Address advertised,
       Address bind,
@@ -63,12 +60,12 @@ final class GossipStack {
     TCP tcp = new TCP();
     tcp.setBindAddress(bindHost).setBindPort(bind.port()).setPortRange(0);
     tcp.setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
-    // Gossip is a few messages a second, so batching and its thread are not needed.
+    // Gossip sends only a few messages per second, so batching and its thread are not needed.
     tcp.setBundlerType("no-bundler");
     tcp.threadNamingPattern("c");
     tcp.getThreadPool().setMinThreads(0).setMaxThreads(MAX_THREADS);
     tcp.setSocketFactory(new AuthenticatedSockets(credentials));
-    // A process that dies closes its connections, so it is suspected at once.
+    // A process that dies closes its connections, so it is suspected immediately.
     tcp.enableSuspectEvents(true);
     if (!advertised.equals(bind)) {
       tcp.setExternalAddr(lookUp(advertised)).setExternalPort(advertised.port());
@@ -92,7 +89,7 @@ final class GossipStack {
             .logViewWarnings(false));
   }
 
-  /** Searches less for other parts of the cluster while this node is not alone. */
+  /** Searches for other subgroups less often while this node's view has other members. */
   static void adaptSearch(JChannel channel, View view) {
     MERGE3 search = channel.stack().findProtocol(MERGE3.class);
     search.setMaxInterval(

@@ -27,14 +27,11 @@ import org.raftbroker.tls.NodeCredentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Gossip within this process. The members of JGroups' view are up. A member that disappears from
- * the view has failed, unless it said good-bye.
- */
+/** In-process gossip membership. Members in the JGroups view are up. A member that disappears from the view has failed, unless it sent a goodbye message. */
 public final class JGroupsSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(JGroupsSource.class);
 
-  /** How long to wait until the others have confirmed the good-bye. */
+  /** How long to wait for the other members to acknowledge the goodbye message. */
   private static final Duration GOOD_BYE_TIMEOUT = Duration.ofSeconds(2);
 
   private final Member self;
@@ -48,23 +45,20 @@ public final class JGroupsSource implements MemberSource {
   // Set once by start, before other threads can see it.
   private volatile @Nullable JChannel channel;
 
-  // Guards the next four fields: views and good-byes arrive on different threads.
+  // Guards the next four fields: views and goodbyes arrive on different threads.
   private final Object lock = new Object();
   private View view = new View(new org.jgroups.util.UUID(), 0, List.of());
 
   /** The newest address of each member, including members that are gone. */
   private final Map<String, Address> addressById = new HashMap<>();
 
-  /** Members that said good-bye and are still in the view. Delayed views may contain them again. */
+  /** Members that sent a goodbye message and are still in the view. Delayed views may contain them again. */
   private final Set<Address> gone = new HashSet<>();
 
-  /** Members that have not confirmed this node's good-bye. */
+  /** Members that have not acknowledged this node's goodbye message. */
   private final Set<Address> deaf = new HashSet<>();
 
-  /**
-   * Creates the source of a member with a gossip address. Only nodes of the same cluster see each
-   * other. Further contacts are read for each search, which must not block.
-   */
+  /** Creates the source for a member with a gossip address. Only nodes of the same cluster see each other. The supplier of additional contacts is called for each search and must not block. */
   public JGroupsSource(
       Member self,
       org.raftbroker.config.Address bind,
@@ -92,12 +86,12 @@ public final class JGroupsSource implements MemberSource {
       JChannel opened = new JChannel(stack).name(self.id());
       opened.addAddressGenerator(own::toAddress);
       opened.setReceiver(new Listener(opened, membership));
-      // The diagnostics would answer anyone, on their own multicast socket.
+      // The diagnostics handler would respond to anyone, on its own multicast socket.
       opened.stack().getTransport().getDiagnosticsHandler().setEnabled(false);
       channel = opened;
       opened.connect(credentials.cluster());
 
-    } catch (Exception e) { // whatever JGroups throws
+    } catch (Exception e) { // JGroups declares Exception
       throw new IOException(
           String.format(
               "gossip cannot listen on %s (%s); stop what uses the address, or"
@@ -115,7 +109,7 @@ public final class JGroupsSource implements MemberSource {
     return String.valueOf(cause.getMessage());
   }
 
-  /** For tests that break the network. */
+  /** Visible for tests that inject network faults. */
   @Nullable JChannel channel() {
     return channel;
   }
@@ -131,10 +125,7 @@ public final class JGroupsSource implements MemberSource {
     }
   }
 
-  /**
-   * Says good-bye and waits until all members have confirmed it. If the view changed before that,
-   * they would count this node as failed.
-   */
+  /** Sends a goodbye message and waits until all members have acknowledged it. If the view changed before that, they would count this node as failed. */
   private void sayGoodBye(JChannel opened, GoodBye word) {
     long end = System.nanoTime() + GOOD_BYE_TIMEOUT.toNanos();
     synchronized (lock) {
@@ -158,7 +149,7 @@ public final class JGroupsSource implements MemberSource {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    } catch (Exception e) { // as JGroups declares it
+    } catch (Exception e) { // JGroups declares Exception
       log.atInfo().setCause(e).log("saying good-bye failed; other members will detect the stop");
     }
   }
@@ -222,14 +213,14 @@ public final class JGroupsSource implements MemberSource {
         if (view.containsMember(sender)) {
           gone.add(sender);
         }
-        // If the member has restarted meanwhile, a good-bye of its earlier process is out of date.
+        // If the member has since restarted, a goodbye message from its previous process is stale.
         GossipAddress.of(sender)
             .filter(from -> sender.equals(addressById.get(from.member().id())))
             .ifPresent(from -> membership.report(from.member(), presence));
       }
       try {
         opened.send(new BytesMessage(sender, GoodBye.HEARD.bytes()));
-      } catch (Exception e) { // as JGroups declares it
+      } catch (Exception e) { // JGroups declares Exception
         log.atDebug().setCause(e).addKeyValue("member", sender).log("good-bye not answered");
       }
     }

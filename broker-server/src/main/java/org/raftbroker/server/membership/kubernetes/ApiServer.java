@@ -18,7 +18,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Sends requests to the API server. Any thread. Requests block for ten seconds at most; an {@link
+ * Sends requests to the API server. Thread-safe. Requests block for ten seconds at most; an {@link
  * IOException} reports a timeout or an interrupt.
  */
 final class ApiServer {
@@ -38,7 +38,7 @@ final class ApiServer {
     this.account = account;
   }
 
-  /** Returns an object as it is now; empty if the API server says that it does not exist. */
+  /** Returns an object's current state, or empty if the API server reports that it does not exist. */
   Optional<JsonNode> find(String target) throws IOException {
     HttpResponse<byte[]> response =
         answer(client().sendAsync(request(target), HttpResponse.BodyHandlers.ofByteArray()));
@@ -47,7 +47,7 @@ final class ApiServer {
       return Optional.of(parse(response.body()));
     }
     JsonNode status = status(response.body());
-    // If a proxy cannot find a page, the reason differs.
+    // A 404 from a proxy does not have this reason.
     if (code == 404 && status.path("reason").asString("").equals("NotFound")) {
       return Optional.empty();
     }
@@ -118,7 +118,7 @@ final class ApiServer {
     try {
       return JSON.readTree(body);
     } catch (JacksonException e) {
-      return JSON.createObjectNode(); // not from the API server itself: only the code says anything
+      return JSON.createObjectNode(); // not from the API server; only the status is meaningful
     }
   }
 }

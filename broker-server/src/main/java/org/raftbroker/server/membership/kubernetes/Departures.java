@@ -11,13 +11,8 @@ import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Decides which pods are gone for good: those that were scaled away and have been missing for long
- * enough.
- *
- * <p>It only relies on facts. The StatefulSet must exist and say how many pods it wants. After a
- * failed request, all waiting times start again. At the end of the waiting time, the API server is
- * asked for the pod by name. A pod stays gone until it exists or is wanted again. One thread.
+/**  Determines which pods are permanently gone: those that were removed by a scale-down and have been missing for a grace period. 
+ * <p>The decision requires positive evidence. The StatefulSet must exist and specify its desired replica count. A failed request restarts all grace periods. When a grace period ends, the pod is looked up by name. A pod remains gone until it exists or is desired again. Not thread-safe.
  */
 final class Departures {
   private static final Logger log = LoggerFactory.getLogger(Departures.class);
@@ -28,7 +23,7 @@ final class Departures {
   private final Map<String, Long> missingSinceById = new HashMap<>();
   private final Set<String> gone = new TreeSet<>();
 
-  /** Checks whether a pod exists, whatever its labels are. */
+  /** Checks whether a pod exists, regardless of its labels. */
   interface Pods {
     boolean exists(String name) throws IOException;
   }
@@ -39,15 +34,12 @@ final class Departures {
     this.pods = pods;
   }
 
-  /**
-   * Returns the pods that are gone for good.
-   *
-   * @param there the pods in the list
-   * @param wanted the pods that the StatefulSet wants; empty if unknown
-   * @param memberIds the candidates; an id that does not belong to a pod of the StatefulSet is
-   *     ignored
-   * @param nanos from a clock that never goes back
-   */
+  /**  Returns the pods that are gone permanently.
+ * @param there the listed pods
+ * @param wanted the StatefulSet's desired pods; empty if unknown
+ * @param memberIds the candidates; an ID that does not belong to a pod of the StatefulSet is ignored
+ * @param nanos the current time on a monotonic clock
+ */
   Set<String> update(
       Set<String> there, Optional<Ordinals> wanted, Collection<String> memberIds, long nanos)
       throws IOException {
@@ -81,7 +73,7 @@ final class Departures {
     return Set.copyOf(gone);
   }
 
-  /** Restarts all waiting times, because the current pods are unknown. */
+  /** Restarts all grace periods, because the current pods are unknown. */
   void interrupted() {
     missingSinceById.clear();
   }

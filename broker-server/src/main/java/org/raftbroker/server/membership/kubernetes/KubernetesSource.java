@@ -24,20 +24,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.JsonNode;
 
-/**
- * Asks the API server every two seconds for the pods of this node's StatefulSet, and for the number
- * of pods that it wants. The pods are contacts for gossip, and members whose pods were scaled away
- * have left. A member's id is the name of its pod.
- *
- * <p>While the API server does not answer, the contacts stay as they are and no further member
- * counts as gone.
+/**  Polls the API server every two seconds for the pods and desired replica count of this node's StatefulSet. The pods serve as gossip contacts, and members whose pods were removed by a scale-down are reported as having left. A member's ID is its pod name. 
+ * <p>While the API server is unreachable, the contacts remain unchanged and no further departures are reported.
  */
 public final class KubernetesSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(KubernetesSource.class);
 
   private static final long PERIOD_MILLIS = 2_000;
 
-  /** How long a start waits for the first contacts. Without contacts, other nodes find this one. */
+  /** How long startup waits for the first contacts. Even without contacts, this node is discovered by other nodes. */
   private static final Duration FIRST_ANSWER_TIMEOUT = Duration.ofSeconds(3);
 
   private final KubernetesConfig config;
@@ -48,7 +43,7 @@ public final class KubernetesSource implements MemberSource {
   private final CountDownLatch answered = new CountDownLatch(1);
   private volatile @Nullable Scheduler thread;
 
-  // Only touched on the thread, as is the next field.
+  // Confined to the polling thread, as is the next field.
   private final Departures departures;
 
   private boolean warnedOfSelf;
@@ -56,7 +51,7 @@ public final class KubernetesSource implements MemberSource {
   private volatile Map<String, String> ipByPod = Map.of();
   private volatile @Nullable Set<String> expectedIds;
 
-  /** Creates the source of the pod {@code self}, with a clock that never goes back. */
+  /** Creates the source for the pod {@code self}. The clock must be monotonic. */
   public KubernetesSource(KubernetesConfig config, String self, LongSupplier nanoTime) {
     this.config = config;
     this.self = self;
@@ -66,10 +61,7 @@ public final class KubernetesSource implements MemberSource {
     this.departures = new Departures(config.statefulSet(), config.goneAfter(), this::exists);
   }
 
-  /**
-   * Starts to ask, and waits a moment for the first contacts. The node also starts if the API
-   * server does not answer, but not without the files of the service account.
-   */
+  /** Starts polling, and waits briefly for the first contacts. The node starts even if the API server does not respond, but not without the service account files. */
   @Override
   public void start(Membership membership, Scheduler scheduler) throws IOException {
     var unusedNamespace = account.namespace();
@@ -88,14 +80,15 @@ public final class KubernetesSource implements MemberSource {
     }
   }
 
-  /** Asks once. */
+  /** Polls the API server once. */
   void poll(Membership membership) throws IOException {
     try {
       Map<String, String> pods = pods();
       ipByPod = pods;
       answered.countDown();
 
-      // After the pods: a pod that is wanted again since then may not be in the list yet.
+      // Read this after listing the pods, because a pod added by a later scale-up may not be in the
+      // list yet.
       Optional<Ordinals> wanted = wanted();
       expectedIds = wanted.map(ordinals -> ordinals.pods(config.statefulSet())).orElse(Set.of());
       if (isSelfAmong(pods)) {
@@ -138,7 +131,7 @@ public final class KubernetesSource implements MemberSource {
     return isListed;
   }
 
-  /** Returns the address of each existing pod; an empty text if it has none yet. */
+  /** Returns the address of each existing pod; an empty string if it has none yet. */
   private Map<String, String> pods() throws IOException {
     Optional<JsonNode> items =
         api.find(pods("?labelSelector=" + encoded(config.labelSelector())))
@@ -163,7 +156,7 @@ public final class KubernetesSource implements MemberSource {
         .flatMap(Ordinals::of);
   }
 
-  /** Asks for the pod by name, whatever its labels are. */
+  /** Looks up the pod by name, regardless of its labels. */
   private boolean exists(String pod) throws IOException {
     return api.find(pods("/" + encoded(pod))).isPresent();
   }

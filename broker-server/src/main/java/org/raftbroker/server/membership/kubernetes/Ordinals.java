@@ -9,11 +9,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 
-/** The pods that a StatefulSet wants: {@code replicas} from the ordinal {@code start} on. */
+/** A StatefulSet's desired pods: {@code replicas} consecutive ordinals, beginning at {@code start}. */
 record Ordinals(int start, int replicas) {
   private static final Pattern POD = Pattern.compile("(.+)-(0|[1-9][0-9]{0,8})");
 
-  /** Reads a StatefulSet; empty if it is being deleted or does not say how many pods it wants. */
+  /** Reads a StatefulSet; empty if it is being deleted or has no desired replica count. */
   static Optional<Ordinals> of(JsonNode statefulSet) {
     JsonNode replicas = statefulSet.path("spec").path("replicas");
     if (!replicas.isInt() || statefulSet.path("metadata").has("deletionTimestamp")) {
@@ -23,16 +23,12 @@ record Ordinals(int start, int replicas) {
     return Optional.of(new Ordinals(start.isInt() ? start.intValue() : 0, replicas.intValue()));
   }
 
-  /**
-   * Returns whether the pod with this ordinal was scaled away. With zero replicas, the whole
-   * cluster is stopped and expected back. Pods with ordinals below the first one have moved to
-   * another StatefulSet.
-   */
+  /** Returns whether the pod with this ordinal was removed by a scale-down. With zero replicas, the whole cluster is stopped and expected back. Pods with ordinals below the start ordinal have moved to another StatefulSet. */
   boolean isBeyond(int ordinal) {
     return replicas > 0 && ordinal >= (long) start + replicas;
   }
 
-  /** Returns the names of the wanted pods. */
+  /** Returns the names of the desired pods. */
   Set<String> pods(String statefulSet) {
     return IntStream.range(start, start + replicas)
         .mapToObj(ordinal -> statefulSet + "-" + ordinal)

@@ -8,12 +8,12 @@ import org.raftbroker.config.Secret;
 import org.raftbroker.tls.Authorities;
 import org.raftbroker.tls.Pem;
 
-/** The files with which a pod and the API server authenticate each other. Read again each time. */
+/** The files with which a pod and the API server authenticate each other. They are reread on every use. */
 record ServiceAccount(Path directory) {
-  /** A token has about a thousand bytes, a bundle of certificates a few thousand. */
+  /** A token is about a kilobyte, and a certificate bundle a few kilobytes. */
   private static final long MAX_BYTES = 1024 * 1024;
 
-  /** Returns the current token. Kubernetes replaces it long before it expires. */
+  /** Returns the current token. Kubernetes rotates it long before it expires. */
   String token() throws IOException {
     return text(directory.resolve("token"));
   }
@@ -27,7 +27,7 @@ record ServiceAccount(Path directory) {
     return text(directory.resolve("ca.crt"));
   }
 
-  /** Returns a context that only trusts certificates signed by one of {@code ca}. */
+  /** Returns a context that only trusts certificates signed by a CA in {@code ca}. */
   SSLContext trust(String ca) throws IOException {
     return new Authorities(new Pem(directory.resolve("ca.crt"), new Secret(ca))).context();
   }

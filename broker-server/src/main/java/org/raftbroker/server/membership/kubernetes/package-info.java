@@ -1,8 +1,4 @@
-/**
- * Adds information from the Kubernetes API server to another provider: contacts, and which of the
- * missing members were scaled away. The only package that knows the API of Kubernetes. It only
- * reads.
- */
+/** Adds information from the Kubernetes API server to another provider: contacts, and which of the missing members were removed by a scale-down. The only package that uses the Kubernetes API. All access is read-only. */
 @NullMarked
 package org.raftbroker.server.membership.kubernetes;
 

@@ -18,14 +18,13 @@ import org.slf4j.LoggerFactory;
 /**
  * One connection to a Serf agent's RPC port. It speaks the <a
  * href="https://github.com/hashicorp/serf/blob/master/docs/agent/rpc.html.markdown">documented
- * protocol</a>: MessagePack maps, a header and often a body. Any thread; a call blocks until its
- * answer arrives. After an {@link IOException}, the connection cannot be used any more.
+ * protocol</a>: MessagePack maps, a header and often a body. Thread-safe; a call blocks until its response arrives. After an {@link IOException}, the connection cannot be used any more.
  */
 final class SerfConnection implements AutoCloseable {
   /** The only version of the protocol. */
   private static final int VERSION = 1;
 
-  /** Enough, because the agent runs on this machine. */
+  /** A short timeout is sufficient, because the agent runs on this machine. */
   private static final int TIMEOUT_MILLIS = 3_000;
 
   private static final Logger log = LoggerFactory.getLogger(SerfConnection.class);
@@ -41,7 +40,7 @@ final class SerfConnection implements AutoCloseable {
     this.in = MessagePack.newDefaultUnpacker(socket.getInputStream());
   }
 
-  /** Connects and performs the handshake, with the key unless it is empty. */
+  /** Connects and performs the handshake, authenticating with the key unless it is empty. */
   static SerfConnection open(Address agent, String authKey) throws IOException {
     Socket socket = new Socket();
     try {

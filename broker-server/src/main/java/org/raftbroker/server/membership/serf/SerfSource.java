@@ -15,18 +15,13 @@ import org.raftbroker.time.Scheduler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Reports the members that the Serf agent of this node knows, and asks it every second. Serf
- * watches its agents: if an agent fails, its broker counts as failed, too. If only the broker
- * crashes, Serf does not notice.
- *
- * <p>While the agent is gone, the last known state stays. When it is back, this node announces
- * itself again.
+/**  Polls this node's Serf agent every second and reports its members. Serf monitors agents: if an agent fails, its broker is considered failed too. Serf does not detect a crash of the broker alone. 
+ * <p>While the agent is unreachable, the last known state is kept. When the agent returns, this node announces itself again.
  */
 public final class SerfSource implements MemberSource {
   private static final Logger log = LoggerFactory.getLogger(SerfSource.class);
 
-  /** Also the pause before it tries to reach a missing agent again. */
+  /** The polling interval, which is also the delay before reconnecting to the agent. */
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
   private final Member self;
@@ -44,7 +39,7 @@ public final class SerfSource implements MemberSource {
     this.config = config;
   }
 
-  /** Starts to ask the agent, without waiting for it: it may start later. */
+  /** Starts polling the agent. Does not wait for the agent, which may start later. */
   @Override
   public void start(Membership membership, Scheduler scheduler) throws IOException {
     Map<String, String> tags = SerfTags.of(cluster, self);

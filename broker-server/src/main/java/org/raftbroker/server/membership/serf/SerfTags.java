@@ -8,18 +8,18 @@ import org.raftbroker.server.membership.Member;
 
 /** Converts a member to tags of its Serf agent, and back. */
 final class SerfTags {
-  /** Set to {@link #STOPPED} or {@link #LEFT} by a node that says good-bye. */
+  /** Set to {@link #STOPPED} or {@link #LEFT} by a node that shuts down gracefully. */
   static final String STATE = "state";
 
   static final String STOPPED = "stopped";
   static final String LEFT = "left";
 
-  /** Most bytes of all tags of an agent together (Serf's TagsMaxSize). */
+  /** Maximum total size of an agent's tags (Serf's TagsMaxSize). */
   static final int MAX_BYTES = 512;
 
   private static final String CLUSTER = "cluster";
 
-  /** From this length on, the MessagePack format of Serf needs two more bytes. */
+  /** Strings of at least this length need two more bytes in Serf's MessagePack encoding. */
   private static final int LONG_TEXT = 32;
 
   private SerfTags() {}
@@ -49,10 +49,7 @@ final class SerfTags {
     return bytes < LONG_TEXT ? bytes + 1 : bytes + 3;
   }
 
-  /**
-   * Returns the member that an agent announces; empty if it announces none of this cluster. The
-   * agent may serve other programs, or a broker that has not started yet.
-   */
+  /** Returns the member that an agent announces; empty if it announces no member of this cluster. The agent may serve other programs, or a broker that has not started yet. */
   static Optional<Member> member(String cluster, Map<String, String> tags) {
     return cluster.equals(tags.get(CLUSTER)) ? Member.of(tags) : Optional.empty();
   }

@@ -57,7 +57,7 @@ final class GossipFleet implements Fleet {
     contacts.add(Objects.requireNonNull(member.gossip()));
   }
 
-  /** Starts a member that listens on every interface, and gives the others its own address. */
+  /** Starts a member that listens on every interface, and advertises its own address. */
   Membership startEverywhere(Member member) throws IOException {
     Address gossip = Objects.requireNonNull(member.gossip());
     if (contacts.isEmpty()) {

@@ -23,7 +23,7 @@ import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.server.membership.RecordedChanges;
 
-/** Gossip between members in this JVM and in other processes. */
+/** Tests gossip between members in this JVM and in other processes. */
 @Tag("slow")
 final class JGroupsMembershipTest extends DynamicMembershipTest {
   @Override
@@ -36,7 +36,7 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void aClusterOfAnotherNameIsAnother() throws Exception {
+  void clustersWithDifferentNamesStaySeparate() throws Exception {
     Membership one = gossip().start(gossip().member("n1"));
     Membership other = gossip().start(gossip().member("n2"), "another");
     Member three = gossip().member("n3");
@@ -48,7 +48,7 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void oneWhoseContactIsNotThereYetIsFoundLater() throws Exception {
+  void discoversMemberWhoseContactStartsLater() throws Exception {
     Member contact = gossip().member("n1");
     Member two = gossip().member("n2");
     gossip().contactIs(contact);
@@ -60,7 +60,7 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void afterAPartitionAllAgreeAgain() throws Exception {
+  void viewsConvergeAfterAPartition() throws Exception {
     Member two = gossip().member("n2");
     Member three = gossip().member("n3");
     Member first = gossip().member("n1");
@@ -99,9 +99,9 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
     return discard;
   }
 
-  /** As in a container: the member listens on all interfaces, and gives others one address. */
+  /** As in a container: the member listens on all interfaces, and advertises one address. */
   @Test
-  void oneThatListensOnEveryInterfaceIsFoundAtTheAddressThatItGives() throws Exception {
+  void memberBoundToAllInterfacesIsFoundAtItsAdvertisedAddress() throws Exception {
     Member one = gossip().member("n1");
     Member two = gossip().member("n2");
     Member three = gossip().member("n3");
@@ -117,7 +117,7 @@ final class JGroupsMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void aPortThatIsTakenIsNamed() throws Exception {
+  void reportsGossipPortInUse() throws Exception {
     Member member = gossip().member("n1");
     int port = Objects.requireNonNull(member.gossip()).port();
     try (ServerSocket taken = new ServerSocket()) {

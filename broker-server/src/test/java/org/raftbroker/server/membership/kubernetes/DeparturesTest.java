@@ -46,7 +46,7 @@ class DeparturesTest {
   }
 
   @Test
-  void whoIsBeyondTheReplicasIsGoneAfterTheWaitAndNotBefore() throws IOException {
+  void scaledDownPodIsGoneOnlyAfterTheGracePeriod() throws IOException {
     assertThat(update(pods("b-0", "b-1", "b-2"), replicas(3), 0)).isEmpty();
     assertThat(update(pods("b-0", "b-1", "b-2"), replicas(3), 59)).isEmpty();
     assertThat(update(pods("b-0", "b-1", "b-2"), replicas(3), 60)).containsOnly("b-3", "b-4");
@@ -54,21 +54,21 @@ class DeparturesTest {
   }
 
   @Test
-  void whoIsWantedIsOnlyRestartingHoweverLong() throws IOException {
+  void desiredPodIsNeverConsideredGone() throws IOException {
     update(pods("b-0", "b-2"), replicas(5), 0);
 
     assertThat(update(pods("b-0", "b-2"), replicas(5), 100_000)).isEmpty();
   }
 
   @Test
-  void onePodThatTerminatesIsNotGoneYet() throws IOException {
+  void terminatingPodIsNotGoneYet() throws IOException {
     update(pods("b-0", "b-3"), replicas(3), 0);
 
     assertThat(update(pods("b-0", "b-3"), replicas(3), 60)).containsOnly("b-4");
   }
 
   @Test
-  void scalingThatIsUndoneInTimeIsForgotten() throws IOException {
+  void ignoresScaleDownRevertedWithinTheGracePeriod() throws IOException {
     update(pods("b-0"), replicas(4), 0);
     update(pods("b-0"), replicas(5), 50);
 
@@ -78,7 +78,7 @@ class DeparturesTest {
   }
 
   @Test
-  void aLookThatFailsBeginsTheWaitAnew() throws IOException {
+  void failedPollRestartsTheGracePeriod() throws IOException {
     update(pods("b-0"), replicas(4), 0);
     departures.interrupted();
     update(pods("b-0"), replicas(4), 31);
@@ -88,7 +88,7 @@ class DeparturesTest {
   }
 
   @Test
-  void withoutAStatefulSetOrWithNoReplicasNobodyIsGone() throws IOException {
+  void noPodIsGoneWithoutAStatefulSetOrWithZeroReplicas() throws IOException {
     update(pods("b-0"), Optional.empty(), 0);
     update(pods("b-0"), Optional.empty(), 60);
     assertThat(update(pods("b-0"), Optional.empty(), 120)).isEmpty();
@@ -99,7 +99,7 @@ class DeparturesTest {
   }
 
   @Test
-  void thePodItselfIsAskedForAtLastAndWithoutAnAnswerNothingIsDecided() throws IOException {
+  void departureRequiresASuccessfulFinalPodLookup() throws IOException {
     answers = false;
     update(pods("b-0"), replicas(4), 0);
     assertThatThrownBy(() -> update(pods("b-0"), replicas(4), 60)).hasMessage("no answer");
@@ -114,7 +114,7 @@ class DeparturesTest {
   }
 
   @Test
-  void whatWasDecidedStaysUntilThePodIsWantedAgain() throws IOException {
+  void podStaysGoneUntilItIsDesiredAgain() throws IOException {
     update(pods("b-0"), replicas(4), 0);
     update(pods("b-0"), replicas(4), 60);
 
@@ -123,7 +123,7 @@ class DeparturesTest {
   }
 
   @Test
-  void ordinalsMayBeginElsewhereAndWhatIsBelowIsNotScaledAway() throws IOException {
+  void podsBelowTheStartOrdinalAreNotScaledDown() throws IOException {
     Ordinals ordinals = new Ordinals(2, 2);
 
     assertThat(ordinals.isBeyond(0)).isFalse();
@@ -133,7 +133,7 @@ class DeparturesTest {
   }
 
   @Test
-  void aStatefulSetThatDoesNotSayHowManyItWantsSaysNothing() throws IOException {
+  void ignoresStatefulSetWithoutReplicaCount() throws IOException {
     assertThat(ordinals("{\"spec\":{\"replicas\":3,\"ordinals\":{\"start\":1}}}"))
         .contains(new Ordinals(1, 3));
     assertThat(ordinals("{\"spec\":{}}")).isEmpty();

@@ -98,7 +98,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void expectsAWantedPodThatIsNotRunning() {
+  void expectsADesiredPodThatIsNotRunning() {
     api.deletePod("b-4");
     poll();
 
@@ -106,7 +106,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void whoWasScaledAwayHasLeftAfterTheWaitAndNotBefore() {
+  void scaledDownMemberLeavesOnlyAfterTheGracePeriod() {
     RecordedChanges changes = RecordedChanges.of(membership);
 
     scaleToThree();
@@ -131,7 +131,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void whoIsWantedAgainIsDownUntilItIsUp() {
+  void memberIsDownAfterScaleUpUntilItStarts() {
     scaleToThree();
     pollAfter(GONE_AFTER);
     RecordedChanges changes = RecordedChanges.of(membership);
@@ -145,7 +145,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void aPodThatOnlyLostItsLabelIsThere() {
+  void unlabelledPodIsNotConsideredGone() {
     api.scale("b", 4);
     api.unlabel("b-4");
     membership.report(member(4), Presence.FAILED);
@@ -158,7 +158,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void nothingIsBelievedWithoutTheOwnPod() {
+  void ignoresPodListThatOmitsTheLocalPod() {
     api.unlabel("b-0");
     scaleToThree();
     pollAfter(GONE_AFTER);
@@ -168,7 +168,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void aDeletedStatefulSetTakesNobodyAlong() {
+  void deletingTheStatefulSetRemovesNoMembers() {
     scaleToThree();
     api.deleteStatefulSet("b");
     poll();
@@ -178,7 +178,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void anOutageKeepsWhatWasKnownAndBeginsTheWaitAnew() {
+  void outageKeepsKnownStateAndRestartsTheGracePeriod() {
     scaleToThree();
 
     api.outage(true);
@@ -194,7 +194,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void aRenewedTokenIsTaken() throws Exception {
+  void usesRotatedToken() throws Exception {
     api.accept("second");
     api.deletePod("b-4");
     poll();
@@ -207,7 +207,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void anotherServerIsNotTrustedUntilItsCertificateIs() throws Exception {
+  void rejectsServerUntilItsCertificateIsTrusted() throws Exception {
     Path elsewhere = Files.createDirectory(directory.resolve("elsewhere"));
     SmallApiServer.makeCertificate(elsewhere);
     Path ca = directory.resolve("ca.crt");
@@ -224,7 +224,7 @@ class KubernetesSourceTest {
   }
 
   @Test
-  void filesThatCannotBeUsedAreNamedAtTheStart() throws Exception {
+  void reportsUnusableServiceAccountFilesAtStartup() throws Exception {
     Files.writeString(directory.resolve("ca.crt"), "no certificate\n");
     assertThatThrownBy(() -> source.start(membership, SystemScheduler.create("membership", 1)))
         .isInstanceOf(IOException.class)

@@ -20,7 +20,7 @@ import org.raftbroker.server.membership.jgroups.JGroupsSource;
 import org.raftbroker.time.SystemScheduler;
 import org.raftbroker.tls.NodeCredentials;
 
-/** Real gossip whose only contacts are the pods. */
+/** Tests real gossip with the pods as the only contacts. */
 @Tag("integration")
 class PodContactsTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
@@ -29,7 +29,7 @@ class PodContactsTest {
   @TempDir Path directory;
 
   @Test
-  void membersFindEachOtherByTheirPods() throws Exception {
+  void membersDiscoverEachOtherThroughPods() throws Exception {
     SmallApiServer.makeCertificate(certificate);
     List<Membership> members = new ArrayList<>();
     try (SmallApiServer api = SmallApiServer.start(directory, certificate);

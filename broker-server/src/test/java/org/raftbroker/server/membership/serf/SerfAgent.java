@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.config.Address;
 import org.raftbroker.localservers.PortBlock;
 
-/** A real agent on this machine. A test can restart it at the same ports. */
+/** A real agent on this machine. A test can restart it on the same ports. */
 final class SerfAgent {
   static final String AUTH_KEY = "rpc-for-tests";
 
@@ -70,7 +70,7 @@ final class SerfAgent {
     }
   }
 
-  /** Sends SIGKILL, and returns when the agent has ended. */
+  /** Sends SIGKILL, and returns when the agent has exited. */
   void kill() {
     Process victim = process;
     if (victim == null) {

@@ -20,7 +20,7 @@ import org.raftbroker.server.membership.Membership;
 import org.raftbroker.server.membership.Presence;
 import org.raftbroker.time.SystemScheduler;
 
-/** Membership with real Serf agents. */
+/** Tests membership with real Serf agents. */
 @Tag("slow")
 final class SerfMembershipTest extends DynamicMembershipTest {
   @TempDir Path logs;
@@ -36,7 +36,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void anAgentThatIsToldToLeaveTakesItsMemberAlong() throws Exception {
+  void memberLeavesWhenItsAgentLeaves() throws Exception {
     Member two = serf().member("n2");
     Membership here = serf().start(serf().member("n1"));
     serf().start(two);
@@ -49,7 +49,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void whileTheAgentIsAwayWhatWasKnownStaysAndItIsToldAgain() throws Exception {
+  void keepsStateDuringAgentOutageAndAnnouncesItselfAgain() throws Exception {
     Member one = serf().member("n1");
     Member two = serf().member("n2");
     Membership there = serf().start(two);
@@ -71,7 +71,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void agentsWithoutAMemberOfThisClusterAreNone() throws Exception {
+  void ignoresAgentsWithoutAMemberOfThisCluster() throws Exception {
     Member two = serf().member("n2");
     Membership here = serf().start(serf().member("n1"));
     serf().startAgent("other");
@@ -91,7 +91,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void aWrongKeyIsTriedAgainAndAgain() throws Exception {
+  void keepsRetryingWithAWrongAuthKey() throws Exception {
     Member one = serf().member("n1");
     Member two = serf().member("n2");
     Membership here = serf().start(two);
@@ -109,7 +109,7 @@ final class SerfMembershipTest extends DynamicMembershipTest {
   }
 
   @Test
-  void addressesThatSerfCannotTakeAreRefusedAtTheStart() {
+  void rejectsAddressesTooLongForSerfAtStartup() {
     String host = "h".repeat(150) + ".example";
     Member far = new Member("n1", new Address(host, 1), new Address(host, 2), new Address(host, 3));
 

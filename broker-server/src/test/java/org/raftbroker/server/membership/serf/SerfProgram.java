@@ -24,7 +24,7 @@ final class SerfProgram {
     Assumptions.assumeTrue(installed, "skipped: needs serf (apt-get install serf)");
   }
 
-  /** Runs a command, and waits for its end. */
+  /** Runs a command and waits for it to exit. */
   static void run(String... arguments) throws IOException, InterruptedException {
     List<String> command = new ArrayList<>(List.of("serf"));
     command.addAll(List.of(arguments));
