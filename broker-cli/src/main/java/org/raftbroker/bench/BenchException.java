@@ -1,6 +1,6 @@
 package org.raftbroker.bench;
 
-/** A measurement is impossible. The message says why and what to change. */
+/** Indicates that a benchmark cannot run. The message explains why and what to change. */
 public final class BenchException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

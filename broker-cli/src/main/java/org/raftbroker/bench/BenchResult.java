@@ -12,17 +12,15 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 
-/**
- * The result of a measurement.
- *
- * @param parameters the parameters of the workload, in the order to show
+/**  The result of a measurement.
+ * @param parameters the parameters of the workload, in display order
  * @param unit what was counted: messages or deliveries
  * @param seconds measured time, without the warm-up
- * @param count how many units in this time
+ * @param count the number of units completed in that time
  * @param micros latencies in microseconds; empty if the workload has no meaningful latency
  * @param failures failed messages during the measured time, by gRPC code
  * @param failedOutside messages that failed during the warm-up or at the end
- * @param violations violations of the contract, by rule; empty if there were none
+ * @param violations violations of API guarantees, by rule; empty if there were none
  * @param fsyncMillis median time to write 4 KiB durably on this machine
  */
 public record BenchResult(
@@ -113,7 +111,7 @@ public record BenchResult(
     return new GsonBuilder().disableHtmlEscaping().create().toJson(fields);
   }
 
-  /** Formats a latency for people. */
+  /** Formats a latency for display. */
   static String millis(long micros) {
     double millis = micros / MICROS_PER_MILLI;
     return String.format(Locale.ROOT, millis < 10 ? "%.2f ms" : "%.1f ms", millis);

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 
-/** Makes calls like a program would: when they are due, and while not too many are unanswered. */
+/** Issues calls on schedule, with a limit on the number of calls in flight. */
 final class Caller {
   private final Pace pace;
   private final int window;
@@ -22,7 +22,7 @@ final class Caller {
     void begin(Caller caller, long number, long intendedNanos) throws InterruptedException;
   }
 
-  /** Makes {@code calls} calls, numbered from 0, of which {@code window} may be unanswered. */
+  /** Makes {@code calls} calls, numbered from 0, with at most {@code window} in flight. */
   Caller(Pace pace, int window, long calls, Call call) {
     this.pace = pace;
     this.window = window;
@@ -47,12 +47,12 @@ final class Caller {
     return finished;
   }
 
-  /** Reports that a call was answered. */
+  /** Reports that a call has completed. */
   void settled() {
     free.release();
   }
 
-  /** Stops callers and waits for their calls. The client gives these up after {@code timeout}. */
+  /** Stops the callers and waits for their in-flight calls, which time out after {@code timeout}. */
   static void stop(List<Caller> callers, Duration timeout, String what) {
     callers.forEach(Caller::stop);
     Waiting.forAll(callers.stream().map(Caller::finished).toList(), timeout.multipliedBy(2), what);

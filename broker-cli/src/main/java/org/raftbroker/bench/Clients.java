@@ -11,16 +11,16 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 
-/** The clients of a measurement. Each starts at its own node and fails over to the others. */
+/** The clients of a measurement. Each client first connects to its assigned node and fails over to the others. */
 final class Clients implements AutoCloseable {
   private final List<Client> all = new ArrayList<>();
 
-  /** A client, and the node at which it starts. */
+  /** A client and its initial node. */
   record Client(String server, BrokerClient broker) {}
 
   private Clients() {}
 
-  /** Connects to every server. Fails if one does not answer within the timeout. */
+  /** Connects to every server. Fails if one does not respond within the timeout. */
   static Clients open(BenchSettings settings) {
     settings.servers().forEach(server -> requireAnswer(server, settings));
     Clients clients = new Clients();
@@ -34,7 +34,7 @@ final class Clients implements AutoCloseable {
     return clients;
   }
 
-  /** Returns the clients: first one of each node, then the second of each, and so on. */
+  /** Returns the clients, interleaved by node. */
   List<Client> all() {
     return all;
   }
@@ -66,7 +66,7 @@ final class Clients implements AutoCloseable {
       client.fetch("bench", 1).join();
     } catch (CompletionException e) {
       if (e.getCause() instanceof BrokerClientException answer && !answer.isOutage()) {
-        return; // it answered that the message does not exist
+        return; // the server responded, with NOT_FOUND
       }
       throw new BenchException(
           "cannot measure " + server + " (is the node running? see --server): " + e.getCause(), e);

@@ -9,11 +9,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.raftbroker.client.Publisher;
 
-/**
- * Publishers on one subject and many subscribers of it, spread over the nodes. A message is settled
- * when every subscriber has received it, so the measured rate is one that all subscribers keep up
- * with. Messages carry their planned send time, so the latency is end to end.
- */
+/** Publishers and many subscribers on one subject, spread over the nodes. A message is settled when every subscriber has received it, so the measured rate is one that all subscribers keep up with. Messages carry their scheduled send time, so the latency is end to end. */
 final class FanoutLoad implements Load {
   private final List<Caller> callers = new ArrayList<>();
   private final List<Publisher> publishers = new ArrayList<>();
@@ -23,7 +19,7 @@ final class FanoutLoad implements Load {
   private final Duration timeout;
   private final byte[] noise;
 
-  /** Deliveries of each id. So large that ids with the same slot are never in flight together. */
+  /** The delivery count per ID. Large enough that IDs sharing a slot are never in flight together. */
   private final AtomicIntegerArray deliveriesById;
 
   /** Over all publishers, at most {@code outstanding} messages wait for their last subscriber. */
@@ -79,7 +75,8 @@ final class FanoutLoad implements Load {
   @Override
   public void stop() {
     Caller.stop(callers, timeout, "messages to reach every subscriber");
-    // After the callers, because subscribers may receive a message before its id arrives.
+    // Close the publishers after stopping the callers, because a message may be delivered before it
+    // is acknowledged.
     publishers.forEach(Publisher::close);
   }
 

@@ -3,13 +3,13 @@ package org.raftbroker.bench;
 import java.util.BitSet;
 
 /**
- * Records the ids of one new subject, which must be 1, 2, 3 … once each. Any thread. Ids are at
+ * Records the IDs of one new subject, which must be 1, 2, 3 … once each. Thread-safe. IDs are at
  * most 2^31-1, far more than a measurement publishes.
  */
 final class IdLedger {
   private final BitSet seen = new BitSet();
 
-  /** Records an id. Returns false if it is invalid or was already used. */
+  /** Records an ID. Returns false if it is invalid or was already used. */
   synchronized boolean acknowledge(long id) {
     if (id < 1 || id > Integer.MAX_VALUE || seen.get((int) id)) {
       return false;
@@ -18,7 +18,7 @@ final class IdLedger {
     return true;
   }
 
-  /** Returns how many ids below the highest nobody received. Failed publishes may explain them. */
+  /** Returns how many IDs below the highest were never acknowledged. Failed publishes may explain them. */
   synchronized long gaps() {
     return highest() - seen.cardinality();
   }

@@ -2,12 +2,12 @@ package org.raftbroker.bench;
 
 /** A load that a {@link Measurement} measures. */
 interface Load {
-  /** Starts the load and returns once it runs. */
+  /** Starts the load and returns once it is running. */
   void start();
 
-  /** Stops the load and waits, for a limited time, for outstanding messages. */
+  /** Stops the load and waits, for a limited time, for in-flight messages. */
   void stop();
 
-  /** Checks what can only be checked at the end; {@code failed} messages failed in the run. */
+  /** Runs the end-of-run checks. {@code failed} is the number of messages that failed during the run. */
   default void check(long failed) {}
 }

@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.HdrHistogram.Histogram;
 
-/** Runs a load through warm-up and measured time, and prints a line of progress each second. */
+/** Runs a load through the warm-up and measurement phases, and prints a progress line every second. */
 record Measurement(BenchSettings settings, PrintStream progress) {
   private static final long TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
 

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.LongAdder;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.Recorder;
 
-/** Counts completed messages, their latencies, failures and violations. Any thread. */
+/** Counts completed messages, their latencies, failures and violations. Thread-safe. */
 final class Meter {
   private static final long HIGHEST_MICROS = TimeUnit.MINUTES.toMicros(10);
   private static final int DIGITS = 3;
@@ -34,7 +34,7 @@ final class Meter {
     micros.recordValue(Math.max(0, Math.min(elapsed, HIGHEST_MICROS)));
   }
 
-  /** Counts a message without a meaningful latency, for example one that is read again. */
+  /** Counts a message without a meaningful latency, for example a replayed message. */
   void done() {
     done.increment();
   }
@@ -44,12 +44,12 @@ final class Meter {
     failures.computeIfAbsent(code.name(), name -> new LongAdder()).increment();
   }
 
-  /** Counts events that the contract rules out. */
+  /** Counts violations of an API guarantee. */
   void violated(String rule, long times) {
     violations.computeIfAbsent(rule, r -> new LongAdder()).add(times);
   }
 
-  /** Returns the events since the previous call. Only for one thread. */
+  /** Returns the events since the previous call. Must be called from a single thread. */
   Interval nextInterval() {
     SortedMap<String, Long> failed = new TreeMap<>();
     failures.forEach(

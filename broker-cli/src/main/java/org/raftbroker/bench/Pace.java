@@ -1,10 +1,6 @@
 package org.raftbroker.bench;
 
-/**
- * Decides when to send the next frame. Open loop: at fixed intervals, even if answers are slow, and
- * the latency counts from the planned time. If it counted from a late send, the delay by slow
- * answers would be hidden. Closed loop: at once. Only used by one thread.
- */
+/** Schedules frames. In an open loop, frames are sent at fixed intervals even if responses are slow, and latency is measured from the scheduled time. Measuring from a late send would hide the delay caused by slow responses. In a closed loop, frames are sent immediately. Not thread-safe. */
 final class Pace {
   private final double intervalNanos;
   private final long startNanos;
@@ -15,7 +11,7 @@ final class Pace {
     this.startNanos = startNanos;
   }
 
-  /** Returns a pace; 0 frames a second means closed loop. */
+  /** Returns a pace for the given rate. A rate of 0 means a closed loop. */
   static Pace of(double framesPerSecond, long startNanos) {
     return new Pace(framesPerSecond == 0 ? 0 : 1e9 / framesPerSecond, startNanos);
   }
@@ -25,7 +21,7 @@ final class Pace {
     return intervalNanos == 0 ? 0 : intended() - nowNanos;
   }
 
-  /** Takes the next frame and returns its planned time. */
+  /** Advances to the next frame and returns its scheduled time. */
   long take(long nowNanos) {
     if (intervalNanos == 0) {
       return nowNanos;

@@ -10,12 +10,12 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.Publisher;
 
-/** Publishes from all clients, with a limited number of unanswered messages in total. */
+/** Publishes from all clients, with a limited number of in-flight messages in total. */
 final class PublishLoad implements Load {
   /** Bodies are random, so that compression gains nothing, and the same in each run. */
   private static final long BODY_SEED = 7;
 
-  /** Bodies repeat after so many bytes, far more than a store compresses at a time. */
+  /** Bodies repeat after this many bytes, far more than a store compresses at a time. */
   private static final int NOISE_BYTES = 1 << 20;
 
   private final List<Caller> callers = new ArrayList<>();
@@ -25,17 +25,15 @@ final class PublishLoad implements Load {
   private final int bodyBytes;
   private final ByteString noise;
 
-  /** A way to publish with the client. */
+  /** A publish method of the client. */
   interface Way {
     CompletableFuture<Long> publish(String subject, ByteString body) throws InterruptedException;
   }
 
-  /**
-   * @param outstanding most unanswered messages, over all clients; if it is lower than the number
-   *     of clients, some of them are not used
-   * @param limit messages to publish in total, as fast as possible; {@link Long#MAX_VALUE} to
-   *     publish until stopped, at the rate of the settings
-   */
+  /** 
+ * @param outstanding maximum number of in-flight messages across all clients; if it is lower than the number of clients, some of them are not used
+ * @param limit messages to publish in total, as fast as possible; {@link Long#MAX_VALUE} to publish until stopped, at the configured rate
+ */
   PublishLoad(
       Clients clients,
       BenchSettings settings,
@@ -54,7 +52,8 @@ final class PublishLoad implements Load {
     long startNanos = System.nanoTime();
     for (int i = 0; i < used; i++) {
       Way way = way(clients.all().get(i).broker(), mode);
-      // Each starts at a different subject; otherwise all would load the same one at a time.
+      // Each client starts at a different subject; otherwise all clients would hit the same subject
+      // at the same time.
       int first = i;
       callers.add(
           new Caller(

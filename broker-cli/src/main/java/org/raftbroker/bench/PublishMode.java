@@ -2,8 +2,8 @@ package org.raftbroker.bench;
 
 /** The way in which messages are published. */
 public enum PublishMode {
-  /** With the client's publisher: one stream, whose batches form without a delay. */
+  /** Uses the client's streaming publisher, which batches without adding delay. */
   STREAM,
-  /** With one call for each message. */
+  /** Uses one unary call per message. */
   UNARY
 }

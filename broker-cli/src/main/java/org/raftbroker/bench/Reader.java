@@ -12,10 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.SubscribeRequest;
 
-/**
- * One subscription. It resumes after a break and checks that no message is missing, repeated or out
- * of order. Any thread.
- */
+/** One subscription. It resumes after a disconnect and checks that no message is missing, duplicated or out of order. Thread-safe. */
 final class Reader {
   private static final long RESUME_AFTER_MILLIS = 100;
 
@@ -44,7 +41,7 @@ final class Reader {
     this.listener = listener;
   }
 
-  /** Returns a future that completes when the subscription is in place. */
+  /** Returns a future that completes when the subscription is established. */
   CompletableFuture<Void> inPlace() {
     return inPlace;
   }
@@ -53,7 +50,7 @@ final class Reader {
     return lastId;
   }
 
-  /** Reads from the first id. On an empty subject, this is the same as reading new messages. */
+  /** Reads from the first ID. On an empty subject, this is the same as reading new messages. */
   synchronized void open() {
     if (closed) {
       return;
@@ -62,14 +59,15 @@ final class Reader {
         channel.newCall(method, CallOptions.DEFAULT);
     call = opened;
     opened.start(new Deliveries(opened), new Metadata());
-    // Messages are processed at once on the transport's thread, so its window is the only limit.
+    // Messages are processed immediately on the transport's thread, so the flow-control window is the
+    // only limit.
     opened.request(Integer.MAX_VALUE);
     opened.sendMessage(
         SubscribeRequest.newBuilder().setSubject(subject).setFromId(lastId + 1).build());
     opened.halfClose();
   }
 
-  /** Starts again at the first id. */
+  /** Starts again at the first ID. */
   synchronized void restart() {
     cancel();
     lastId = 0;

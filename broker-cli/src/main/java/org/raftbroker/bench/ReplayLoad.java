@@ -3,7 +3,7 @@ package org.raftbroker.bench;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Reads whole subjects from the earliest message, again and again. */
+/** Repeatedly reads whole subjects from the earliest message. */
 final class ReplayLoad implements Load {
   private final List<Reader> readers = new ArrayList<>();
 

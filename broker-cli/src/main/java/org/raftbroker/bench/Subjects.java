@@ -5,8 +5,8 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 
 /**
- * The new subjects of one measurement, with the ids that they assigned. A sender's message number
- * {@code n} goes to subject {@code n % count}. Any thread.
+ * The new subjects of one measurement, with the IDs that they assigned. A sender's message number
+ * {@code n} goes to subject {@code n % count}. Thread-safe.
  */
 final class Subjects {
   private final List<String> names;
@@ -39,8 +39,7 @@ final class Subjects {
   }
 
   /**
-   * Checks that each id belongs to an acknowledged or a failed message. Call it when no message is
-   * outstanding.
+   * Checks that each ID belongs to an acknowledged or a failed message. Call it when no message is in flight.
    */
   void checkDense(long failed, Meter meter) {
     long gaps = ledgers.stream().mapToLong(IdLedger::gaps).sum();

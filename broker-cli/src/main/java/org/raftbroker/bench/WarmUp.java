@@ -3,15 +3,12 @@ package org.raftbroker.bench;
 import java.time.Duration;
 import java.util.List;
 
-/**
- * How long a load runs before the measurement. A JVM that has just started is several times slower.
- * On two cores, three nodes and the load need a minute or more until their code is compiled.
- *
+/**  How long a load runs before the measurement. A JVM that has just started is several times slower. On two cores, three nodes and the load need a minute or more for JIT compilation.
  * @param atLeast minimum duration
- * @param atMost maximum duration, used while the rate still rises
+ * @param atMost maximum duration, used while the rate is still rising
  */
 public record WarmUp(Duration atLeast, Duration atMost) {
-  /** Until the rate has stopped rising. */
+  /** Warms up until the rate stops rising. */
   public static final WarmUp UNTIL_STEADY =
       new WarmUp(Duration.ofSeconds(40), Duration.ofMinutes(3));
 
@@ -31,7 +28,7 @@ public record WarmUp(Duration atLeast, Duration atMost) {
     return new WarmUp(length, length);
   }
 
-  /** Returns whether the measurement can start, given the completed messages of each second. */
+  /** Returns whether the measurement can start, given the number of messages completed in each second. */
   boolean isEnough(List<Long> doneEachSecond) {
     int seconds = doneEachSecond.size();
     if (seconds < Math.max(atLeast.toSeconds(), 2 * WINDOW_SECONDS)) {

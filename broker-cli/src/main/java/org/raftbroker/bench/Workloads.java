@@ -14,10 +14,10 @@ import java.util.Map;
  * @param progress receives a line each second
  */
 public record Workloads(BenchSettings settings, PrintStream progress) {
-  /** Most unanswered messages while a workload publishes the messages that it later reads. */
+  /** Maximum number of in-flight messages while a workload publishes the messages that it later reads. */
   private static final int FILL_OUTSTANDING = 4096;
 
-  /** Longest time for publishing these messages; a healthy node needs much less. */
+  /** The timeout for publishing these messages; a healthy node needs much less. */
   private static final Duration FILL_TIMEOUT = Duration.ofMinutes(10);
 
   public BenchResult publish(PublishMode mode, int outstanding) {
@@ -34,7 +34,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     }
   }
 
-  /** Publishes {@code messages} over all subjects, then fetches them by id. */
+  /** Publishes {@code messages} over all subjects, then fetches them by ID. */
   public BenchResult fetch(int outstanding, int messages) {
     require(
         outstanding >= 1 && messages >= settings.subjects(),
@@ -49,7 +49,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     }
   }
 
-  /** Publishes {@code messages} over all subjects, then reads whole subjects, again and again. */
+  /** Publishes {@code messages} over all subjects, then repeatedly reads whole subjects. */
   public BenchResult subscribe(int subscribers, int messages, boolean batches) {
     require(
         subscribers >= 1 && messages >= settings.subjects(),
@@ -99,7 +99,7 @@ public record Workloads(BenchSettings settings, PrintStream progress) {
     return subjects;
   }
 
-  /** Returns the common parameters, then those of one workload: a name, its value, … */
+  /** Returns the common parameters followed by the workload's parameters, which are given as alternating names and values. */
   private Map<String, String> parameters(Object... namesAndValues) {
     Map<String, String> parameters = new LinkedHashMap<>();
     parameters.put("nodes", Integer.toString(settings.servers().size()));

@@ -34,14 +34,14 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
-/** A certificate authority whose certificate and key are files. All keys are on the curve P-256. */
+/** A certificate authority whose certificate and key are stored in files. All keys use the P-256 curve. */
 record Authority(String certificatePem, X509CertificateHolder certificate, PrivateKey key) {
   private static final Duration LIFETIME = Duration.ofDays(3650);
 
-  /** Certificates begin in the past, for machines whose clocks are behind. */
+  /** Certificates are backdated, for machines whose clocks are behind. */
   private static final Duration BACKDATING = Duration.ofHours(1);
 
-  /** Reads {@code NAME.crt} and {@code NAME.key}, or creates them if the first does not exist. */
+  /** Reads {@code NAME.crt} and {@code NAME.key}, or creates them if the certificate does not exist. */
   static Authority open(Path directory, String name) throws IOException, GeneralSecurityException {
     Path certificate = directory.resolve(name + ".crt");
     Path key = directory.resolve(name + ".key");
@@ -65,7 +65,7 @@ record Authority(String certificatePem, X509CertificateHolder certificate, Priva
             .generatePrivate(new PKCS8EncodedKeySpec(firstBlock(Files.readString(key)))));
   }
 
-  /** Writes a new {@code tls.key}, and its {@code tls.crt} with these names. */
+  /** Writes a new {@code tls.key}, and its {@code tls.crt} with the given subject alternative names. */
   void issue(Path directory, List<GeneralName> names, Duration lifetime, KeyPurposeId... purposes)
       throws IOException, GeneralSecurityException {
     KeyPair keys = newKeys();
@@ -92,7 +92,7 @@ record Authority(String certificatePem, X509CertificateHolder certificate, Priva
     write(directory.resolve("tls.crt"), signed);
   }
 
-  /** Writes this authority's certificate for those who must trust it. */
+  /** Writes the CA certificate to a file, for use as a trust anchor. */
   void copyTo(Path file) throws IOException {
     write(file, certificatePem);
   }
@@ -141,7 +141,7 @@ record Authority(String certificatePem, X509CertificateHolder certificate, Priva
         .decode(pem.replaceAll("(?s)-----BEGIN[ A-Z]+-----|-----END.*", ""));
   }
 
-  /** Replaces a file at once, because a node may read it. Only its owner may read the new one. */
+  /** Replaces a file atomically, because a node may be reading it. The new file is readable only by its owner. */
   private static void write(Path file, String text) throws IOException {
     Path next =
         Files.createTempFile(

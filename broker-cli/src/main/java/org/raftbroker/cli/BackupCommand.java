@@ -33,12 +33,12 @@ import picocli.CommandLine.ParentCommand;
 final class BackupCommand {
   private static final Duration MIN_INTERVAL = Duration.ofSeconds(10);
 
-  /** How often a backup that follows the log tells the cluster how far it has come. */
+  /** How often a continuous backup reports its progress to the cluster. */
   private static final Duration REPORT_PERIOD = Duration.ofSeconds(10);
 
   private static final Duration GAP_CHECK_PERIOD = Duration.ofSeconds(1);
 
-  /** With less, a node would give up a checkpoint between two turns of its shard. */
+  /** At a lower rate, a node would discard a checkpoint between two reads from its shard. */
   private static final long MIN_BYTES_PER_SECOND = 1 << 20;
 
   private static final String KEEP =
@@ -145,7 +145,7 @@ final class BackupCommand {
         parent.servers().change(AdminGrpc.getRecordBackupMethod(), request, RetryPolicy.ALWAYS);
   }
 
-  /** Outlasts every failure. Each backup's log continues until the next backup is complete. */
+  /** Runs continuous backups, and retries after any failure. Each backup's log continues until the next backup is complete. */
   private void follow(Repository repository, Plan plan, BackupRun.Result first)
       throws InterruptedException {
     Duration every = plan.every == null ? Duration.ofHours(1) : plan.every;
@@ -194,7 +194,7 @@ final class BackupCommand {
     } catch (IOException | Failure e) {
       String why = e instanceof IOException io ? BackupException.text(io) : e.getMessage();
       parent.terminal.note("warning: " + why + "; retrying");
-      Thread.sleep(REPORT_PERIOD.toMillis()); // an outage must not be flooded with attempts
+      Thread.sleep(REPORT_PERIOD.toMillis()); // back off during an outage
     }
   }
 

@@ -15,12 +15,9 @@ import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 
-/**
- * The nodes that a backup can read, as they were at one moment. Any thread; calls block, and throw
- * a {@link Failure}.
- */
+/** A snapshot of the nodes that a backup can read from. Thread-safe; calls block, and throw a {@link Failure}. */
 record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes) {
-  /** A checkpoint waits until the store has written its memory to disk. */
+  /** A checkpoint waits until the store has flushed its memtables to disk. */
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(30);
 
   private static final int NEW_SHARD_POLLS = 20;
@@ -60,13 +57,13 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
         nodes.add(
             new Node(address, found.call(address, AdminGrpc.getDescribeNodeMethod(), request)));
       } catch (Failure down) {
-        // Another address has answered; a shard that lacks a node is reported when it is read.
+        // Another address has responded; a shard that lacks a node is reported when it is read.
       }
     }
     return found;
   }
 
-  /** Finds the nodes once a shard that a split has made works, or has had some seconds for that. */
+  /** Waits a few seconds for a shard created by a split to become available, and then discovers the nodes. */
   static BackupNodes awaitShard(Servers servers, int shard) throws InterruptedException {
     BackupNodes found = find(servers);
     for (int left = NEW_SHARD_POLLS;
@@ -97,10 +94,10 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
     return new Failure("UNAVAILABLE", "REPLICA_UNAVAILABLE", why, ExitCode.UNAVAILABLE);
   }
 
-  /** An answer, and the node that gave it. */
+  /** A response, and the node that sent it. */
   record Answer<A>(Node node, A value) {}
 
-  /** Asks one replica of a shard after the other, while another one may do better. */
+  /** Tries a shard's replicas in turn, as long as another replica might succeed. */
   <Q, A> Answer<A> ask(int shard, String preferredId, MethodDescriptor<Q, A> method, Q request)
       throws InterruptedException {
     List<Failure> failures = new ArrayList<>();
@@ -114,7 +111,8 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
         failures.add(e);
       }
     }
-    // A replica that has answered knows more than one that is down.
+    // Prefer an error from a replica that responded, which is more informative than a connection
+    // failure.
     throw failures.stream()
         .filter(failure -> failure.exitCode() == ExitCode.NOT_FOUND)
         .findFirst()
@@ -123,7 +121,7 @@ record BackupNodes(Servers servers, String cluster, int shards, List<Node> nodes
 
   <Q, A> A call(String address, MethodDescriptor<Q, A> method, Q request)
       throws InterruptedException {
-    // The log of other replicas moves on while a frozen node is awaited.
+    // The other replicas' logs keep advancing while the backup waits for a frozen node.
     boolean isUrgent = method.equals(AdminGrpc.getReadLogMethod());
     long millis = Math.max(isUrgent ? 0 : MIN_TIMEOUT.toMillis(), servers.timeout().toMillis());
     try {

@@ -28,10 +28,7 @@ import org.raftbroker.proto.backup.Manifest;
 import org.raftbroker.proto.backup.ShardFiles;
 import org.raftbroker.proto.backup.StoredFile;
 
-/**
- * Creates one backup. The shards' checkpoints are taken one after the other, and the log brings
- * them to the same time, so no publish has to wait. One thread.
- */
+/** Creates one backup. The shards' checkpoints are taken sequentially, and the log brings them to the same point in time, so no publish has to wait. Not thread-safe. */
 final class BackupRun {
   private final BackupNodes nodes;
   private final Repository repository;
@@ -39,12 +36,10 @@ final class BackupRun {
   private final Terminal terminal;
   private final List<Answer<Checkpoint>> checkpoints = new ArrayList<>();
 
-  /**
-   * A finished backup.
-   *
-   * @param sentBytes of its checkpoints' {@code bytes}, those that the repository lacked
-   * @param log must be closed
-   */
+  /**  A finished backup.
+ * @param sentBytes the part of the checkpoints' {@code bytes} that had to be uploaded
+ * @param log the log copy, which the caller must close
+ */
   record Result(Instant time, long bytes, long sentBytes, LogCopy log) {}
 
   private record Missing(Answer<Checkpoint> from, String file, Part part) {}
@@ -56,12 +51,10 @@ final class BackupRun {
     this.terminal = terminal;
   }
 
-  /**
-   * Creates the backup.
-   *
-   * @param follow whether its log continues to grow
-   * @param keep if the repository fails, perhaps because it is full, older backups are pruned
-   */
+  /**  Creates the backup.
+ * @param follow whether to keep copying the log afterwards
+ * @param keep backups older than this are pruned if the repository fails, because it may be full
+ */
   Result create(boolean follow, @Nullable Duration keep) throws IOException, InterruptedException {
     Manifest previous = previous();
     try {
@@ -112,7 +105,7 @@ final class BackupRun {
     try {
       log.reachBackup();
       if (follow) {
-        log.startFollowing(); // now, because nodes keep little of their log
+        log.startFollowing(); // start now, because nodes retain little log
       }
       long sentBytes = copy(missing(manifest, stored));
       repository.finish(time, manifest);
@@ -154,7 +147,8 @@ final class BackupRun {
   private Manifest takeCheckpoints(@Nullable Manifest previous) throws InterruptedException {
     Manifest.Builder manifest = Manifest.newBuilder().setCluster(nodes.cluster());
     for (int shard = 0; shard < nodes.shards(); shard++) {
-      // Another replica has other files, so all of them would have to be sent.
+      // Prefer the same replica as last time. Another replica has different files, which would all
+      // have to be uploaded.
       String sameMember =
           previous != null && shard < previous.getShardsCount()
               ? previous.getShards(shard).getMemberId()
@@ -170,8 +164,8 @@ final class BackupRun {
                   .build());
       checkpoints.add(checkpoint);
       manifest.setOriginId(checkpoint.value().getOriginId());
-      manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy finds a shard of another
-      // Otherwise left out, so that version 1.0 can read the backup.
+      manifest.setClusterId(checkpoint.value().getClusterId()); // LogCopy detects foreign shards
+      // Set only after a split, so that version 1.0 can read all other backups.
       if (checkpoint.value().getFirstShards() < nodes.shards()) {
         manifest.setFirstShards(checkpoint.value().getFirstShards());
       }
@@ -187,7 +181,7 @@ final class BackupRun {
     return manifest.build();
   }
 
-  /** Returns the parts to copy. Shards take turns, so that no node gives up its checkpoint. */
+  /** Returns the parts to copy. Shards are interleaved, so that no node discards its checkpoint. */
   private List<Missing> missing(Manifest manifest, Set<String> stored) {
     List<Queue<Missing>> byShard = new ArrayList<>();
     for (int shard = 0; shard < checkpoints.size(); shard++) {
@@ -253,7 +247,7 @@ final class BackupRun {
                 AdminGrpc.getDeleteCheckpointMethod(),
                 DeleteCheckpointRequest.newBuilder().setId(checkpoint.value().getId()).build());
       } catch (Failure unreachable) {
-        // The node deletes it by itself, at its next start or after ten minutes.
+        // The node deletes the checkpoint automatically, at its next start or after ten minutes.
       }
     }
   }

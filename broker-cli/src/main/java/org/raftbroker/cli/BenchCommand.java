@@ -9,7 +9,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParentCommand;
 
-/** Measures a cluster. Each workload is a subcommand. */
+/** Benchmarks a cluster. Each workload is a subcommand. */
 @Command(
     name = "bench",
     description = {

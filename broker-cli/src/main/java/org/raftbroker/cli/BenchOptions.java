@@ -7,7 +7,7 @@ import org.raftbroker.bench.BenchSettings;
 import org.raftbroker.bench.WarmUp;
 import picocli.CommandLine.Option;
 
-/** The options that all workloads have. */
+/** The options common to all workloads. */
 final class BenchOptions {
   @Option(
       names = "--warm-up",

@@ -34,7 +34,7 @@ import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** The command-line tool. It parses the arguments, runs a command and ends with its exit code. */
+/** The command-line tool. It parses the arguments, runs a command and exits with its exit code. */
 @Command(
     name = "brokerctl",
     description = "Publishes and reads messages, and manages a RaftBroker cluster.",
@@ -85,7 +85,7 @@ public final class Brokerctl {
 
   private static final Duration FLUSH_ON_INTERRUPT = Duration.ofMillis(500);
 
-  /** Kept in a field: Java's logging drops loggers without references, and their level. */
+  /** Holds a strong reference, because an unreferenced JDK logger can be garbage collected and lose its level. */
   private static final Logger ROOT_LOGGER = Logger.getLogger("");
 
   @Option(
@@ -128,11 +128,11 @@ public final class Brokerctl {
     this.terminal = terminal;
   }
 
-  /** Ends the process with the command's exit code. */
+  /** Runs a command and exits with its exit code. */
   public static void main(String[] args) {
     // The libraries would log, with stack traces, the same failures that this tool reports.
     ROOT_LOGGER.setLevel(Level.OFF);
-    System.setProperty("slf4j.internal.verbosity", "ERROR"); // it has no provider, on purpose
+    System.setProperty("slf4j.internal.verbosity", "ERROR"); // SLF4J deliberately has no provider
     Terminal terminal = Terminal.ofProcess();
     CountDownLatch done = new CountDownLatch(1);
     Thread main = Thread.currentThread();
@@ -145,7 +145,8 @@ public final class Brokerctl {
   /** Runs one command in this process and returns its exit code. */
   static int run(Terminal terminal, String... args) {
     for (int i = 0; i < args.length; i++) {
-      // Java has already replaced such bytes, so the command would use other ones than were given.
+      // The JVM has already replaced undecodable bytes, so the command would use different bytes
+      // than the user passed.
       if (args[i].indexOf(REPLACEMENT_CHARACTER) >= 0) {
         String text = "argument %d is not valid UTF-8; give a binary body with --file";
         terminal.note(Failure.usage(text.formatted(i + 1)).line());
@@ -163,14 +164,14 @@ public final class Brokerctl {
     return loss.isPresent() && exitCode == ExitCode.OK ? ExitCode.REFUSED : exitCode;
   }
 
-  /** Turns {@code help subjects list} into {@code subjects list --help}, and nothing into help. */
+  /** Turns {@code help subjects list} into {@code subjects list --help}, and an empty command line into a help request. */
   private static String[] withHelpAsOption(String... args) {
     return args.length == 0 || args[0].equals("help")
         ? Stream.concat(Stream.of(args).skip(1), Stream.of("--help")).toArray(String[]::new)
         : args;
   }
 
-  /** Returns the commands that the arguments may need. Reading all of them takes 0.2 s. */
+  /** Returns the commands that the arguments may need. Loading all commands takes 0.2 s. */
   private static List<Class<?>> commandsFor(String... args) {
     int first = 0;
     while (first < args.length && args[first].matches("--(server|output|timeout|tls-|token-).*")) {
@@ -230,7 +231,7 @@ public final class Brokerctl {
     terminal.line(json() ? Json.line(json) : text);
   }
 
-  /** Prints a table, or JSON for each item. Prints in parts, so the list may exceed the memory. */
+  /** Prints the items as a table or as JSON. Output is incremental, so the list need not fit in memory. */
   <T extends Message> void print(Stream<T> items, String titles, Function<T, List<?>> cells) {
     TextTable table = new TextTable(titles);
     Iterator<T> left = items.iterator();
@@ -248,10 +249,7 @@ public final class Brokerctl {
     } while (terminal.flush() && left.hasNext());
   }
 
-  /**
-   * Prints a message. In text, {@code raw} leaves out the line end; the subject and the id come
-   * before the body, each with a tab.
-   */
+  /** Prints a message. In text format, {@code raw} omits the newline. The subject and ID precede the body, separated by tabs. */
   void print(MessageResponse message, boolean raw, boolean withSubject, boolean withId) {
     if (json()) {
       terminal.line(Json.line(message));
@@ -275,7 +273,7 @@ public final class Brokerctl {
     return ExitCode.USAGE;
   }
 
-  /** Removes the names of Java's types and the parser's positions from its message. */
+  /** Removes Java type names and argument positions from a parser error message. */
   private static String plain(String message) {
     return message
         .replaceFirst("positional parameter at index \\S+ \\((\\w+)\\)", "$1")
@@ -288,7 +286,8 @@ public final class Brokerctl {
     if (!(e instanceof UnmatchedArgumentException unmatched)) {
       return "";
     }
-    // The suggestions are sorted by their letters, so choose the one with the fewest changes.
+    // The suggestions are ranked by common letters, so choose the suggestion with the smallest edit
+    // distance.
     String typed = unmatched.getUnmatched().get(0).replaceFirst("=.*", "");
     return unmatched.getSuggestions().stream()
         .min(Comparator.comparingInt(known -> EditDistance.between(typed, known)))
@@ -322,7 +321,7 @@ public final class Brokerctl {
     throw e;
   }
 
-  /** Gives the command a moment after Ctrl-C to end by itself and complete its output. */
+  /** Gives the command a short grace period after Ctrl-C to finish its output and exit. */
   private static void finish(Thread main, CountDownLatch done, Terminal terminal) {
     if (done.getCount() == 0) {
       return;

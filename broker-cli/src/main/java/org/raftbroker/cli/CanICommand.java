@@ -10,7 +10,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Asks for a permission without using it. */
+/** Checks whether the caller has a permission. */
 @Command(
     name = "can-i",
     description = "Prints whether an action is allowed: yes, or no with exit code 1.")

@@ -10,15 +10,11 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.MessageResponse;
 
-/**
- * Proves that no message of a subject is missing or altered: each message names the one before it,
- * and its checksum covers all earlier ones. After expired or removed messages, whose bodies are
- * gone, the proof starts again; it counts how often. One thread.
- */
+/** Verifies that none of a subject's messages is missing or altered. Each message refers to its predecessor, and its checksum covers all earlier messages. Verification restarts after expired or removed messages, whose bodies are gone, and these gaps are counted. Not thread-safe. */
 final class Chain {
   private long messages;
 
-  /** How many ids without a message lie between the messages. */
+  /** How many IDs without a message lie between the messages. */
   private long reserved;
 
   /** How often expired or removed messages interrupt the chain. */
@@ -28,11 +24,9 @@ final class Chain {
   private long lastId;
   private int lastChecksum;
 
-  /**
-   * Adds the next message. Returns what is wrong with it, or null.
-   *
-   * @param gone asks a node whether a message that was not delivered has expired or was removed
-   */
+  /**  Adds the next message. Returns a description of the problem, or null if the message is valid.
+ * @param gone asks a node whether a message that was not delivered has expired or was removed
+ */
   @Nullable String add(MessageResponse message, LongPredicate gone) {
     long id = message.getId();
     long previousId = message.getPreviousId();
@@ -49,7 +43,8 @@ final class Chain {
     if (!follows && !gone.test(previousId)) {
       return "id " + previousId + " is missing before id " + id + ", neither expired nor removed";
     }
-    // After expired or removed messages, the previous checksum is unknown, so start from this one.
+    // After expired or removed messages, the previous checksum is unknown, so start from this
+    // message's checksum.
     if (follows && message.getChecksum() != checksum(lastChecksum, id, message.getBody())) {
       return "id " + id + " or a message before it was altered: its checksum does not match";
     }
@@ -111,7 +106,7 @@ final class Chain {
         reserved,
         "gaps",
         gaps,
-        // A number, like the checksum of a message: it has only 32 bits.
+        // Written as a JSON number, like a message's checksum, because it has only 32 bits.
         "checksum",
         new JsonPrimitive(Integer.toUnsignedLong(lastChecksum)));
   }

@@ -164,7 +164,7 @@ final class ClusterCommand implements Callable<Integer> {
     try {
       changed = change(ChangeClusterRequest.newBuilder().setRemove(id), RetryPolicy.ALWAYS);
     } catch (Failure e) {
-      // The first call was not answered, but had already removed the member.
+      // The first attempt removed the member, but its response was lost.
       if (e.reason().equals("MEMBER_UNKNOWN") && before.membership(id).isPresent()) {
         return true;
       }
@@ -174,7 +174,7 @@ final class ClusterCommand implements Callable<Integer> {
     return wait.until(new MoveGoal.Removed(id), changed, parent);
   }
 
-  /** Returns what the removal of a member means, as a warning. */
+  /** Returns a warning that describes the consequences of removing a member. */
   private static String removal(String id, ClusterView view, ClusterDescription map) {
     if (view.membership(id).isEmpty()) {
       List<String> known = map.getMembersList().stream().map(ClusterMember::getId).toList();
@@ -226,7 +226,7 @@ final class ClusterCommand implements Callable<Integer> {
       throws InterruptedException {
     MoveReplica move =
         MoveReplica.newBuilder().setShard(shard).setFromMemberId(from).setToMemberId(to).build();
-    // If the first call succeeded, a repeat would be refused.
+    // If the first call succeeded, a retry would be rejected.
     ClusterDescription changed =
         change(ChangeClusterRequest.newBuilder().setMove(move), RetryPolicy.IF_NOT_APPLIED);
     boolean done = wait.until(new MoveGoal.Moved(shard, from, to), changed, parent);
@@ -327,7 +327,7 @@ final class ClusterCommand implements Callable<Integer> {
     }
   }
 
-  /** Changes the cluster map and returns the changed one. */
+  /** Changes the cluster map and returns the updated map. */
   private ClusterDescription change(ChangeClusterRequest.Builder change, RetryPolicy retryPolicy)
       throws InterruptedException {
     Servers servers = parent.servers();

@@ -15,7 +15,7 @@ import org.raftbroker.proto.admin.ClusterMember;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.Replica;
 
-/** Finds the problems that an operator should check, as text. Pure. */
+/** Finds the problems that an operator should check, as text. Has no side effects. */
 final class ClusterProblems {
   /** A larger lag is a real delay, not just messages in flight: about a second of full load. */
   static final long LARGE_LAG = 10_000;
@@ -26,7 +26,7 @@ final class ClusterProblems {
     List<String> problems = new ArrayList<>();
     ofClusterIds(view, problems);
     ofMembers(view, problems);
-    // Shards move one after another, so one that waits is only a problem if none is moving.
+    // Shards move one at a time, so a waiting shard is a problem only if no shard is moving.
     boolean moving = view.shards().stream().anyMatch(ShardReplicas::hasBegunToMove);
     for (ShardReplicas shard : view.shards()) {
       ofMajority(shard, problems);
@@ -94,7 +94,7 @@ final class ClusterProblems {
     }
     List<MemberView> staying = view.members().stream().filter(m -> !m.left()).toList();
     long up = staying.stream().filter(MemberView::up).count();
-    // With a map, each shard is checked on its own, because only some members have it.
+    // With a map, each shard is checked separately, because only some members have a replica.
     if (!view.isPlaced() && up <= staying.size() / 2) {
       problems.add(
           "only " + up + " of " + staying.size() + " members answer: no majority to commit");

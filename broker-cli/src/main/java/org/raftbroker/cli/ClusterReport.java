@@ -12,7 +12,7 @@ import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 
-/** Formats a cluster for people and for scripts. */
+/** Formats the cluster status as text or JSON. */
 final class ClusterReport {
   private static final String UNKNOWN = "-";
 
@@ -126,7 +126,7 @@ final class ClusterReport {
     return table;
   }
 
-  /** Returns the archive backlog for the leader, where the archiver works; otherwise "-". */
+  /** Returns the archive backlog for the leader, where the archiver runs; otherwise "-". */
   private static String archiveBacklog(Placed placed, ShardReplicas shard) {
     return shard
         .leader()

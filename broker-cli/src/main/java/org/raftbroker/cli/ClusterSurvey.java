@@ -20,10 +20,7 @@ import org.raftbroker.proto.admin.DescribeNodeRequest;
 import org.raftbroker.proto.admin.Member;
 import org.raftbroker.proto.admin.NodeDescription;
 
-/**
- * Reads the state of a cluster once. It learns the members and the cluster map from the first
- * server that answers, then asks all members at the same time. One thread.
- */
+/** Reads the state of a cluster once. It learns the members and the cluster map from the first server that responds, then queries all members in parallel. Not thread-safe. */
 final class ClusterSurvey {
   /** A member that is down must not delay the others. */
   private static final Duration MEMBER_TIMEOUT = Duration.ofSeconds(3);
@@ -46,7 +43,7 @@ final class ClusterSurvey {
     this.servers = servers;
   }
 
-  /** Reads the state of the cluster. Fails if no server answers. */
+  /** Reads the state of the cluster. Fails if no server responds. */
   static ClusterView of(Servers servers) throws InterruptedException {
     return new ClusterSurvey(servers).collect();
   }
@@ -118,7 +115,7 @@ final class ClusterSurvey {
       return asked.map.get();
     } catch (ExecutionException e) {
       requireRefusal(asked.member, e);
-      return null; // one map is enough, and the member's view has the problem
+      return null; // one map is enough, and the member's view reports the error
     }
   }
 

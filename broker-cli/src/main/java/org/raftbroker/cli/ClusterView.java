@@ -19,25 +19,20 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardPlacement;
 
-/**
- * A cluster, as each of its members described itself at about the same time.
- *
- * @param members ordered by id
- * @param map the newest cluster map that a member knows; null if their version has none
+/**  The cluster state, as reported by all members at about the same time.
+ * @param members ordered by ID
+ * @param map the newest cluster map that a member knows; null if their version does not support cluster maps
  */
 record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDescription map) {
 
-  /**
-   * A member with its own description, or else the problem why it did not answer. The cluster ID is
-   * empty if it is unknown.
-   */
+  /** A member with its own description, or the reason why it did not respond. The cluster ID is empty if it is unknown. */
   record MemberView(
       Member member, @Nullable NodeDescription description, String problem, String clusterId) {
     boolean up() {
       return description != null;
     }
 
-    /** Returns whether the member has left for good. */
+    /** Returns whether the member has left permanently. */
     boolean left() {
       return member.getState() == Member.State.LEFT;
     }
@@ -47,7 +42,7 @@ record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDe
     members = members.stream().sorted(Comparator.comparing(view -> view.member().getId())).toList();
   }
 
-  /** Returns the shards that the map lists or a member describes, by rising number. */
+  /** Returns the shards that the map lists or a member describes, sorted by number. */
   List<ShardReplicas> shards() {
     Map<Integer, List<String>> wantedByShard = wantedByShard();
     SortedMap<Integer, List<Placed>> replicasByShard = new TreeMap<>();
@@ -77,7 +72,7 @@ record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDe
     return shards().stream().filter(shard -> shard.number() == number).findFirst();
   }
 
-  /** Returns whether the cluster has an archive: messages are there or wait for it. */
+  /** Returns whether the cluster has an archive, judging by archived messages or an archive backlog. */
   boolean archived() {
     return shards().stream()
         .flatMap(shard -> shard.replicas().stream())
@@ -117,9 +112,10 @@ record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDe
     return !wantedByShard().isEmpty();
   }
 
-  /** Returns the ids of the members that should have each shard; empty if unknown. */
+  /** Returns the IDs of the members that should have each shard; empty if unknown. */
   private Map<Integer, List<String>> wantedByShard() {
-    // Version 0 is only expected from the configuration, not decided by the cluster.
+    // Version 0 is a provisional map derived from the configuration, which the cluster has not
+    // committed.
     return map == null || map.getVersion() == 0
         ? Map.of()
         : map.getShardsList().stream()
@@ -129,7 +125,7 @@ record ClusterView(String cluster, List<MemberView> members, @Nullable ClusterDe
                     placement -> List.copyOf(placement.getReplicasList())));
   }
 
-  /** Returns the shards that should have a replica at this member, in rising order. */
+  /** Returns the shards that should have a replica at this member, in ascending order. */
   List<Integer> wantedAt(String memberId) {
     return shards().stream()
         .filter(shard -> shard.wanted().contains(memberId))

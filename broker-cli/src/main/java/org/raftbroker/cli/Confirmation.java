@@ -3,14 +3,14 @@ package org.raftbroker.cli;
 import java.io.IOException;
 import picocli.CommandLine.Option;
 
-/** Confirms a change that cannot be undone: a person types the name, a script passes --yes. */
+/** Confirms an irreversible change. An interactive user types the name; a script passes --yes. */
 final class Confirmation {
   @Option(
       names = "--yes",
       description = "Do not ask for confirmation. Required without a terminal, as in a script.")
   boolean yes;
 
-  /** Returns whether {@link #ask} must be called first. Fails if there is no terminal for it. */
+  /** Returns whether {@link #ask} must be called first. Fails if there is no terminal to prompt on. */
   boolean needed(Terminal terminal) {
     if (!yes && !terminal.interactive()) {
       throw Failure.usage(
@@ -20,7 +20,7 @@ final class Confirmation {
     return !yes;
   }
 
-  /** Shows a warning and waits until the person types the name; anything else is a failure. */
+  /** Shows a warning and prompts for the name. Any other input fails the command. */
   void ask(Terminal terminal, String kind, String name, String warning) throws IOException {
     terminal.note(warning);
     if (!name.equals(terminal.ask("type the " + kind + "'s name to confirm: "))) {

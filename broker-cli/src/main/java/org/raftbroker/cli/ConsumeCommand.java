@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Works for a group, one message at a time. The worker's threads print. */
+/** Consumes from a group, one message at a time. Output is printed on the worker's threads. */
 @Command(
     name = "consume",
     description = {
@@ -120,7 +120,7 @@ final class ConsumeCommand implements Callable<Integer>, WorkerListener {
     parent.terminal.note(warning);
   }
 
-  /** Explains a pause once, and again only if its reason changes. */
+  /** Reports why the worker is idle, and repeats the report only if the reason changes. */
   @Override
   public void status(GroupStatus status) {
     String why = why(status.getIdleBecause());

@@ -47,7 +47,7 @@ final class CredentialOptions {
       defaultValue = "${env:BROKERCTL_TLS_KEY}")
   @Nullable Path key;
 
-  // Not the token itself: other users of a machine can see the arguments of a process.
+  // A file rather than the token itself, because other users can see a process's arguments.
   @Option(
       names = "--token-file",
       scope = ScopeType.INHERIT,

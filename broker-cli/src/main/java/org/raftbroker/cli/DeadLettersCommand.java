@@ -17,7 +17,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Manages the messages that groups have given up. */
+/** Manages dead letters. */
 @Command(
     name = "dead-letters",
     description = "Lists, reads, resends and drops the messages that a group has given up.")
@@ -49,7 +49,7 @@ final class DeadLettersCommand {
     }
   }
 
-  /** One dead letter of a group, those that a filter matches, or all. */
+  /** Selects one of a group's dead letters, those that match a filter, or all of them. */
   static final class Selection {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     String group;
@@ -149,7 +149,7 @@ final class DeadLettersCommand {
         });
   }
 
-  /** Reads the whole list first. Otherwise, it would grow by resent messages that fail again. */
+  /** Reads the whole list first. Otherwise, resent messages that fail again would extend the list. */
   private List<Key> letters(Selection selection) {
     boolean many = selection.all || selection.filter.isSet();
     if (many && selection.subject == null) {
@@ -182,7 +182,7 @@ final class DeadLettersCommand {
         .flatMap(page -> page.getDeadLettersList().stream());
   }
 
-  /** Removes one after the other, so that resent messages keep their order. */
+  /** Removes the dead letters sequentially, so that resent messages keep their order. */
   private void remove(Selection selection, List<Key> letters, Removal removal)
       throws InterruptedException {
     if (letters.isEmpty()) {

@@ -27,7 +27,7 @@ import picocli.CommandLine.ScopeType;
           + " --dev'."
     })
 final class DevCommand {
-  /** The launcher of brokerctl sets it to the launcher of the server. */
+  /** The path of the server launcher, set by the brokerctl launcher. */
   private static final String LAUNCHER_PROPERTY = "raftbroker.server";
 
   private static final String ALL_ACTIONS =
@@ -146,7 +146,7 @@ final class DevCommand {
 
   private void createAdminKey(LocalCluster cluster) throws IOException {
     LocalNode node = cluster.nodes().get(0);
-    // A new name each time, because the secret of an earlier key cannot be read again.
+    // Use a new name each time, because the secret of an earlier key cannot be read again.
     String name = "admin-" + System.currentTimeMillis() / 1_000;
     String key = runAt(cluster, node, "keys", "create", name);
     var unused = runAt(cluster, node, "permissions", "grant", "key:" + name, ALL_ACTIONS, ">");
@@ -177,7 +177,7 @@ final class DevCommand {
     }
   }
 
-  /** Prints all nodes, and returns those that run. */
+  /** Prints all nodes, and returns those that are running. */
   private List<LocalNode> printNodes(LocalCluster cluster) throws IOException {
     TextTable table = new TextTable("NODE,STATE,PID,GRPC,CONSOLE,LOG");
     List<LocalNode> running = new ArrayList<>();
@@ -224,7 +224,7 @@ final class DevCommand {
     }
   }
 
-  /** Runs another command at a node; in a secured cluster, with the certificate of that node. */
+  /** Runs another command against a node, using that node's certificate if the cluster is secured. */
   private String runAt(LocalCluster cluster, LocalNode node, String... command) {
     List<String> arguments = new ArrayList<>(List.of(command));
     arguments.add("--server=" + node.grpc());

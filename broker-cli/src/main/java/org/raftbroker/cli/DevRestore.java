@@ -13,16 +13,14 @@ import org.raftbroker.backup.Repository;
 import org.raftbroker.backup.RestorePoint;
 import org.raftbroker.backup.Verifier;
 
-/**
- * What a cluster on this machine needs to begin with a backup.
- *
- * @param section for the nodes' configuration, in YAML
+/**  The settings for restoring a local cluster from a backup.
+ * @param section the section to add to the node configuration, in YAML
  * @param time how long the restore may take
  */
 record DevRestore(int shards, String section, Duration time) {
   private static final DevRestore NONE = new DevRestore(1, "", Duration.ZERO);
 
-  /** Checks the backup first, because nodes would wait for a damaged one to be repaired. */
+  /** Checks the backup first, because nodes would wait for a corrupt backup to be repaired. */
   static DevRestore of(LocalCluster cluster, @Nullable String backups, @Nullable String until) {
     if (backups == null) {
       if (until != null) {

@@ -5,9 +5,9 @@ import org.raftbroker.config.Units;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses a duration, like the configuration of nodes. */
+/** Parses a duration in the same syntax as the node configuration. */
 final class DurationConverter implements ITypeConverter<Duration> {
-  /** Its nanoseconds still fit into a {@code long}, with room for sums. */
+  /** The maximum duration. In nanoseconds it still fits in a {@code long}, with headroom for additions. */
   private static final Duration LONGEST = Duration.ofDays(36_500);
 
   @Override

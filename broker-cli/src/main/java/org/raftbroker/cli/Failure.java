@@ -7,16 +7,11 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.client.BrokerClientException;
 
-/**
- * A failed command, printed as one line: {@code error: CODE REASON message (hint)}. Code and reason
- * come from the contract. If the server gave no reason, it is one of this tool: CONNECT, TLS,
- * CONNECTION_LOST, TIMEOUT, NOT_A_BROKER; for commands that move replicas also SERVER_TOO_OLD,
- * MOVE_CHANGED, STILL_MOVING.
- */
+/** A failed command, printed as one line: {@code error: CODE REASON message (hint)}. Code and reason come from the API. If the server gave no reason, this tool supplies its own: CONNECT, TLS, CONNECTION_LOST, TIMEOUT, NOT_A_BROKER; for commands that move replicas also SERVER_TOO_OLD, MOVE_CHANGED, STILL_MOVING. */
 final class Failure extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  /** Hints of this tool, for errors whose message does not already say how to fix them. */
+  /** Hints for errors whose message does not already say how to fix them. */
   private static final Map<String, String> HINTS =
       Map.ofEntries(
           Map.entry("CONNECT", "is the node running? see --server"),
@@ -82,7 +77,7 @@ final class Failure extends RuntimeException {
     return reason;
   }
 
-  /** Returns the message alone. */
+  /** Returns only the message text. */
   String text() {
     return text;
   }
@@ -110,7 +105,7 @@ final class Failure extends RuntimeException {
       case CANCELLED, UNKNOWN -> "CONNECTION_LOST";
       case DEADLINE_EXCEEDED -> "TIMEOUT";
       case UNIMPLEMENTED -> "NOT_A_BROKER";
-      // This is how the transport reports an answer in another protocol, such as the HTTP port's.
+      // This is how the transport reports a response in another protocol, such as the HTTP port's.
       case INTERNAL -> e.description().startsWith("http2 exception") ? "NOT_A_BROKER" : "";
       default -> "";
     };

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.admin.GroupSettings;
 import picocli.CommandLine.Option;
 
-/** The settings of a group that can be changed, as options. */
+/** The options for a group's mutable settings. */
 final class GroupOptions {
   @Option(
       names = "--batch-size",

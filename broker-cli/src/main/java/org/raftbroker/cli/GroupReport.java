@@ -11,7 +11,7 @@ import org.raftbroker.proto.admin.HeldMessage;
 import org.raftbroker.proto.admin.Retry;
 import org.raftbroker.proto.admin.WorkerDescription;
 
-/** Formats groups for people. */
+/** Formats groups for display. */
 final class GroupReport {
   static final String TITLES =
       "GROUP,BACKLOG,OLDEST,IN-FLIGHT,SETTLED,REMOVED,DEAD-LETTERS,WORKERS,PAUSED,SUBJECTS";
@@ -21,7 +21,7 @@ final class GroupReport {
 
   private GroupReport() {}
 
-  /** Returns the description of one group, one property for each line. */
+  /** Returns the description of one group, one property per line. */
   static String text(GroupDescription group) {
     GroupSettings settings = group.getSettings();
     String oldest =
@@ -54,7 +54,7 @@ final class GroupReport {
         "stop on dead letter: " + yesOrNo(settings.getStopOnDeadLetter()));
   }
 
-  /** Returns the cells below {@link #TITLES}. */
+  /** Returns a table row that matches {@link #TITLES}. */
   static List<Object> row(GroupDescription group) {
     return List.of(
         group.getName(),
@@ -69,7 +69,7 @@ final class GroupReport {
         String.join(",", group.getSettings().getSubjectsList()));
   }
 
-  /** Returns the cells below {@link #RETRY_TITLES}. */
+  /** Returns a table row that matches {@link #RETRY_TITLES}. */
   static List<Object> row(Retry retry) {
     return List.of(
         retry.getSubject(),
@@ -99,7 +99,7 @@ final class GroupReport {
     }
   }
 
-  /** Returns whole seconds, such as {@code 1h2m3s}. */
+  /** Formats an age in whole seconds, such as {@code 1h2m3s}. */
   private static String age(long millis) {
     Duration age = Duration.ofSeconds(millis / 1000);
     return age.toString().replace("PT", "").toLowerCase(Locale.ROOT);

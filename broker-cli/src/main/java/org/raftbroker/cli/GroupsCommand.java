@@ -19,7 +19,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Manages groups, with a subcommand for each change. */
+/** Manages groups, with a subcommand per operation. */
 @Command(
     name = "groups",
     description = "Creates and manages groups: queues of messages that workers share.")

@@ -12,15 +12,11 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Writes JSON for scripts, one value for each line. A message of the contract has protobuf's
- * standard mapping, as in the console: names in lowerCamelCase, 64-bit numbers and bytes (base64)
- * as strings. The objects of brokerctl's own also have 64-bit numbers as strings.
- */
+/** Writes JSON for scripts, one value per line. API messages use protobuf's standard mapping, as in the console: names in lowerCamelCase, 64-bit numbers and bytes (base64) as strings. Objects defined by brokerctl also encode 64-bit numbers as strings. */
 final class Json {
   private Json() {}
 
-  /** Returns an object with these fields, in this order: a name, its value, the next name, … */
+  /** Returns an ordered object from alternating field names and values. */
   static Map<String, Object> object(@Nullable Object... namesAndValues) {
     Map<String, Object> object = new LinkedHashMap<>();
     for (int i = 0; i < namesAndValues.length; i += 2) {
@@ -29,7 +25,7 @@ final class Json {
     return object;
   }
 
-  /** Returns the fields of a message, for an object that has further ones. */
+  /** Returns a message's fields, so that they can be combined with additional fields. */
   static Map<String, JsonElement> fields(Message message) {
     return tree(message).getAsJsonObject().asMap();
   }
@@ -51,7 +47,7 @@ final class Json {
     }
   }
 
-  /** A class of its own, so that a command that prints text does not load the libraries. */
+  /** A holder class, so that commands with text output do not load the JSON libraries. */
   private static final class Printers {
     static final Gson GSON =
         new GsonBuilder()

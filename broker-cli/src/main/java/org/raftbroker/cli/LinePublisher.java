@@ -12,8 +12,8 @@ import org.raftbroker.client.Publisher;
 import org.raftbroker.proto.PublishRequest;
 
 /**
- * Publishes the lines of standard input in order, and prints their ids in the same order. The
- * caller's thread reads and sends; the client's threads print the ids as they arrive.
+ * Publishes the lines of standard input in order, and prints their IDs in the same order. The
+ * caller's thread reads and sends; the client's threads print the IDs as they arrive.
  */
 final class LinePublisher {
   private final Brokerctl brokerctl;

@@ -6,9 +6,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads lines as bytes, so that messages are exactly the input, whatever its encoding. */
+/** Reads lines as bytes, so that messages match the input exactly, regardless of its encoding. */
 final class LineReader {
-  /** Above the largest body that a node accepts in any configuration. */
+  /** Exceeds the largest body that a node accepts in any configuration. */
   static final int MAX_LINE_BYTES = 64 * 1024 * 1024;
 
   private static final int BUFFER_BYTES = 64 * 1024;

@@ -16,9 +16,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** Three nodes on this machine, with all their files in one directory. One thread. */
+/** Three nodes on this machine, with all their files in one directory. Not thread-safe. */
 final class LocalCluster {
-  // Limits for a slow machine; others need a tenth of this time.
+  // These timeouts allow for a slow machine; other machines need a tenth of the time.
   private static final Duration START_BOUND = Duration.ofMinutes(2);
   private static final Duration STOP_BOUND = Duration.ofSeconds(45);
 
@@ -27,14 +27,14 @@ final class LocalCluster {
 
   private static final Duration POLL = Duration.ofMillis(100);
 
-  /** A file among the certificates, which tells them from those of a real cluster. */
+  /** A marker file that distinguishes development certificates from those of a real cluster. */
   private static final String OWN_CERTIFICATES = "brokerctl-dev.txt";
 
   private final Path directory;
   private final List<LocalNode> nodes;
 
   LocalCluster(Path directory) throws IOException {
-    // Its processes are recognised by this path, so it must not depend on links.
+    // The cluster's processes are identified by this path, so resolve symbolic links.
     this.directory = directory.toFile().getCanonicalFile().toPath();
     this.nodes = LocalNode.allIn(this.directory);
   }
@@ -63,7 +63,7 @@ final class LocalCluster {
     return Files.exists(certificates().resolve(OWN_CERTIFICATES));
   }
 
-  /** Makes the cluster a secured one, without touching the certificates of another cluster. */
+  /** Secures the cluster, without touching the certificates of another cluster. */
   void secure() throws IOException {
     if (isSecured()) {
       return;
@@ -78,7 +78,7 @@ final class LocalCluster {
         "brokerctl dev renews and deletes these certificates.\n");
   }
 
-  /** Writes the configurations that are missing, each with these further sections in YAML. */
+  /** Writes the missing configuration files, appending the given YAML sections. */
   void configure(int shards, String sections) throws IOException {
     for (LocalNode node : nodes) {
       String security =
@@ -94,16 +94,13 @@ final class LocalCluster {
     }
   }
 
-  /**
-   * Starts the nodes that do not run, and waits until all are ready. Returns those that it has
-   * started; after a failure or an interrupt, it asks them to stop.
-   *
-   * @param extraTime how much longer than usual the start may take
-   */
+  /**  Starts the nodes that are not running, and waits until all are ready. Returns those that it has started; after a failure or an interrupt, it asks them to stop.
+ * @param extraTime how much longer than usual the start may take
+ */
   List<LocalNode> start(Path launcher, List<String> options, Duration extraTime)
       throws IOException, InterruptedException {
     try (FileChannel config = FileChannel.open(nodes.get(0).config(), StandardOpenOption.WRITE)) {
-      var unused = config.lock(); // two commands at once would start each node twice
+      var unused = config.lock(); // concurrent commands would start each node twice
       return startMissing(launcher, options, START_BOUND.plus(extraTime));
     }
   }
@@ -147,7 +144,7 @@ final class LocalCluster {
     long deadlineNanos = System.nanoTime() + bound.toNanos();
     for (LocalNode awaited : nodes) {
       while (!awaited.isReady()) {
-        // Any of them, because the first start needs all nodes.
+        // Check every process, because bootstrapping needs all nodes.
         for (Map.Entry<LocalNode, Process> each : started.entrySet()) {
           if (!each.getValue().isAlive()) {
             throw failure(each.getKey(), "ended during its start");
@@ -161,7 +158,7 @@ final class LocalCluster {
     }
   }
 
-  /** Stops all nodes at once, and reports what happened to each that was running. */
+  /** Stops all nodes in parallel, and reports what happened to each node that was running. */
   void stop(Consumer<String> report) throws IOException, InterruptedException {
     List<LocalNode> stopping = new ArrayList<>();
     for (LocalNode node : nodes) {
@@ -186,7 +183,7 @@ final class LocalCluster {
     }
   }
 
-  /** Deletes the files of the cluster, and its directory unless that has others. */
+  /** Deletes the cluster's files, and its directory unless it contains other files. */
   void delete() throws IOException {
     Stream<Path> secrets = isSecured() ? Stream.of(certificates(), adminToken()) : Stream.empty();
     Stream<Path> data = nodes.stream().filter(LocalNode::isConfigured).map(LocalNode::directory);

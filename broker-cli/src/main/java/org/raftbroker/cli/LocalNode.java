@@ -31,7 +31,7 @@ record LocalNode(Path cluster, int number) {
   private static final String HEADER = "# brokerctl dev wrote this file";
   private static final String CONFIG_DRAFT = "broker.yaml.new";
 
-  /** Three nodes share the machine, so each one gets the least memory. */
+  /** Three nodes share the machine, so each node gets the minimum memory. */
   private static final String MEMORY = "768MiB";
 
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(3);
@@ -75,7 +75,7 @@ record LocalNode(Path cluster, int number) {
     return directory().resolve("broker.pid");
   }
 
-  /** Returns whether its configuration exists and is one of this program. */
+  /** Returns whether the node's configuration exists and was written by this program. */
   boolean isConfigured() {
     try {
       return Files.exists(config()) && Files.readString(config()).startsWith(HEADER);
@@ -84,10 +84,7 @@ record LocalNode(Path cluster, int number) {
     }
   }
 
-  /**
-   * Refuses an existing configuration that this program could not use, or that would use the data
-   * of another directory, as that of a moved or copied cluster does.
-   */
+  /** Rejects an existing configuration that this program could not use, or that would use the data of another directory, as happens when a cluster is moved or copied. */
   void requireUsable(String sections) throws IOException {
     if (!Files.exists(config())) {
       requireEmptyDirectory();
@@ -108,7 +105,7 @@ record LocalNode(Path cluster, int number) {
     }
   }
 
-  /** Rejects a directory with files of others, which {@code dev down --delete} would delete. */
+  /** Rejects a directory with unrelated files, which {@code dev down --delete} would delete. */
   private void requireEmptyDirectory() throws IOException {
     if (Files.isDirectory(directory())) {
       try (Stream<Path> files = Files.list(directory())) {
@@ -120,7 +117,7 @@ record LocalNode(Path cluster, int number) {
     }
   }
 
-  /** Writes the configuration unless it exists, with further sections in YAML at its end. */
+  /** Writes the configuration unless it exists, appending the given YAML sections. */
   void configure(int shards, String sections) throws IOException {
     if (Files.exists(config())) {
       return;
@@ -158,7 +155,7 @@ record LocalNode(Path cluster, int number) {
     return "'" + path.toString().replace("'", "''") + "'";
   }
 
-  /** Returns one of its ports on which it could not listen. */
+  /** Returns a port of this node that is already in use, if any. */
   Optional<Integer> takenPort() {
     return Stream.of(9090, 9190, 9290, 9390)
         .map(base -> base + number)
@@ -174,9 +171,9 @@ record LocalNode(Path cluster, int number) {
     }
   }
 
-  /** Starts a process that outlives this one, and its terminal. */
+  /** Starts a detached process that outlives this process and its terminal. */
   Process start(Path launcher, List<String> options) throws IOException {
-    // Each run has its own log, so that the errors that are shown belong to it.
+    // Each run gets a new log file, so that only errors from this run are shown.
     if (Files.exists(log())) {
       Files.move(log(), directory().resolve("broker.log.1"), StandardCopyOption.REPLACE_EXISTING);
     }
@@ -195,7 +192,7 @@ record LocalNode(Path cluster, int number) {
     return process;
   }
 
-  /** Returns its process; empty if that has ended, even if another program has its id now. */
+  /** Returns the node's process, or empty if it has exited, even if its PID has been reused. */
   Optional<ProcessHandle> process() throws IOException {
     String pid;
     try {
@@ -212,7 +209,7 @@ record LocalNode(Path cluster, int number) {
   }
 
   private boolean runsThisNode(ProcessHandle process) {
-    // The arguments are missing while the launcher replaces itself with Java, and after the end.
+    // The arguments are unavailable while the launcher execs Java, and after the process exits.
     for (int i = 0; i < EXEC_TRIES; i++) {
       Optional<String> line = process.info().commandLine();
       if (line.isPresent() && line.get().contains(" ")) {
@@ -223,7 +220,7 @@ record LocalNode(Path cluster, int number) {
     return false;
   }
 
-  /** Asks {@code /readyz}, which also answers without TLS. */
+  /** Queries {@code /readyz}, which is also served without TLS. */
   boolean isReady() {
     try (Socket socket = new Socket()) {
       int millis = (int) PROBE_TIMEOUT.toMillis();
@@ -240,7 +237,7 @@ record LocalNode(Path cluster, int number) {
     }
   }
 
-  /** Returns the last lines of its log, each on a new line. */
+  /** Returns the last lines of the node's log, each on a new line. */
   String endOfLog() throws IOException {
     List<String> lines =
         new String(Files.readAllBytes(log()), StandardCharsets.UTF_8).lines().toList();

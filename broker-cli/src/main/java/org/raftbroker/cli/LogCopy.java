@@ -21,10 +21,7 @@ import org.raftbroker.proto.admin.ReadLogRequest;
 import org.raftbroker.proto.admin.ReadLogResponse;
 import org.raftbroker.proto.backup.LogSegment;
 
-/**
- * Copies the log of all shards, from the checkpoints of one backup on. One thread at a time copies;
- * any thread may ask how far it has come.
- */
+/** Copies the logs of all shards, starting at a backup's checkpoints. Only one thread copies at a time; any thread may query the progress. */
 final class LogCopy implements AutoCloseable {
   /** Each segment is an object, and object stores charge for requests. */
   private static final Duration PERIOD = Duration.ofSeconds(1);
@@ -46,7 +43,7 @@ final class LogCopy implements AutoCloseable {
   private long unstoredBytes;
   private long segments;
 
-  // A put that failed may have succeeded, so it is repeated unchanged before anything is read.
+  // A put that failed may have succeeded, so it is retried unchanged before anything is read.
   private boolean isStoring;
   private BackupNodes nodes;
 
@@ -54,11 +51,9 @@ final class LogCopy implements AutoCloseable {
   private volatile Instant neededUntil = Instant.MAX;
   private volatile boolean hasGap;
 
-  /**
-   * What has been read of a shard, although it may not be stored yet.
-   *
-   * @param shards enough to include what these entries have split off
-   */
+  /**  The read position of a shard, which may be ahead of the stored position.
+ * @param shards the shard count, including shards split off by these entries
+ */
   private record Progress(int shards, long lastIndex, long untilMillis, String lastNode) {}
 
   LogCopy(
@@ -92,7 +87,7 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /** Continues to copy in the background, until it is closed or the log has a gap. */
+  /** Continues to copy in the background, until this object is closed or the log has a gap. */
   void startFollowing() {
     follower.start();
   }
@@ -106,7 +101,7 @@ final class LogCopy implements AutoCloseable {
     return storedUntil;
   }
 
-  /** Returns whether it has stopped following, because it cannot get the next entries. */
+  /** Returns whether copying has stopped because the next entries are unavailable. */
   boolean hasGap() {
     return hasGap;
   }
@@ -130,7 +125,7 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /** Returns the outage that has prevented the copy; null if there was none. */
+  /** Copies the log, and returns a description of the outage that prevented it, or null on success. */
   private @Nullable String copyDespiteOutage(boolean hasFailed) throws InterruptedException {
     try {
       if (hasFailed) {
@@ -148,7 +143,7 @@ final class LogCopy implements AutoCloseable {
     }
   }
 
-  /** Reads until every shard has been at its end once, and stores what is new. */
+  /** Reads each shard's log to its current end, and stores the new entries. */
   private void copy() throws IOException, InterruptedException {
     Queue<Integer> behind = new ArrayDeque<>(byShard.keySet());
     while (!behind.isEmpty()) {

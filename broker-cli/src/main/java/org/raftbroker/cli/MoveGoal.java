@@ -4,9 +4,9 @@ import java.util.List;
 import java.util.Optional;
 import org.raftbroker.proto.admin.ClusterMember;
 
-/** The placement of replicas that a command waits for. Pure. */
+/** The placement of replicas that a command waits for. Has no side effects. */
 interface MoveGoal {
-  /** Returns what is left to do; empty if reached. Fails if another change made it unreachable. */
+  /** Describes the remaining work; empty if the goal is reached. Fails if another change made the goal unreachable. */
   String left(ClusterView view);
 
   record Drained(String memberId) implements MoveGoal {
@@ -14,7 +14,7 @@ interface MoveGoal {
     public String left(ClusterView view) {
       Optional<ClusterMember.State> membership = view.membership(memberId);
       if (membership.isEmpty()) {
-        return ""; // removed meanwhile, which only happens once it has no replicas
+        return ""; // the member was removed, so it has no replicas left
       }
       requireNotActive(memberId, membership.get());
       if (view.isUp(memberId)) {

@@ -7,24 +7,22 @@ import java.util.regex.Pattern;
 import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.ClusterMember;
 
-/**
- * Checks the cluster repeatedly until a goal is reached, and shows the progress. The cluster does
- * not depend on it: if the command is stopped, the replicas still move. One thread.
- */
+/** Polls the cluster until a goal is reached, and shows the progress. The cluster does not depend on this command: if the command is stopped, the replicas still move. Not thread-safe. */
 final class MoveWait {
   private static final Duration PERIOD = Duration.ofMillis(500);
 
   /** How often lines are repeated if only their details change. */
   private static final Duration DETAILS_PERIOD = Duration.ofSeconds(10);
 
-  /** What changes all the time: lags, and how a server failed. */
+  /** Matches the details that change constantly: replication lag and server errors. */
   private static final Pattern DETAILS =
       Pattern.compile("\\([0-9]+ entr[^)]*\\)|(?<=no server answers: ).*");
 
   private final Brokerctl brokerctl;
   private final Duration timeout;
 
-  // Of the map. A server with an older one would describe the cluster before the change.
+  // The minimum map version. A server with an older map would describe the cluster before the
+  // change.
   private long version;
   private String shown = "";
   private long shownNanos;
@@ -58,7 +56,7 @@ final class MoveWait {
     }
   }
 
-  /** Returns what is left to do, as text; empty if nothing is. */
+  /** Describes the remaining work; empty if there is none. */
   private String poll(MoveGoal goal) throws InterruptedException {
     ClusterView view;
     try {

@@ -2,7 +2,7 @@ package org.raftbroker.cli;
 
 import java.util.List;
 
-/** The format of results. */
+/** The output format. */
 enum Output {
   TEXT,
   JSON;

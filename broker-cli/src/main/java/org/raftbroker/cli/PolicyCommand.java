@@ -8,7 +8,7 @@ import org.raftbroker.proto.admin.ChangeAccessRequest;
 import org.raftbroker.proto.admin.DescribeAccessRequest;
 import picocli.CommandLine.ParentCommand;
 
-/** What the commands for keys, permissions and tenants have in common. */
+/** The base class of the key, permission and tenant commands. */
 abstract class PolicyCommand {
   @ParentCommand Brokerctl parent;
 
@@ -18,12 +18,12 @@ abstract class PolicyCommand {
         .ask(AdminGrpc.getDescribeAccessMethod(), DescribeAccessRequest.getDefaultInstance());
   }
 
-  /** Adds or changes something, which is safe to repeat. */
+  /** Adds or updates a policy entry. Safe to retry. */
   final void put(ChangeAccessRequest.Builder change) throws InterruptedException {
     change(change, RetryPolicy.ALWAYS);
   }
 
-  /** Removes something. A repetition would report that it does not exist. */
+  /** Removes a policy entry. Not idempotent: a retry would report that the entry does not exist. */
   final void remove(ChangeAccessRequest.Builder change) throws InterruptedException {
     change(change, RetryPolicy.IF_NOT_APPLIED);
   }

@@ -2,9 +2,7 @@ package org.raftbroker.cli;
 
 import java.time.Duration;
 
-/**
- * Shows on standard error how far a copy is: as a bar for a person, else as a line now and then.
- */
+/** Shows copy progress on standard error, as a bar on a terminal and as periodic lines otherwise. */
 final class ProgressBar implements AutoCloseable {
   private static final int WIDTH = 30;
 

@@ -3,7 +3,7 @@ package org.raftbroker.cli;
 import java.util.List;
 import java.util.Locale;
 
-/** Formats amounts for people. */
+/** Formats amounts for display. */
 final class Quantity {
   /** Each unit is 1024 times the one before it. */
   static final List<String> SIZE_UNITS = List.of("B", "KiB", "MiB", "GiB", "TiB");

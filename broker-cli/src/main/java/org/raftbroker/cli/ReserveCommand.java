@@ -6,10 +6,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Reserves ids. */
+/** Reserves IDs. */
 @Command(
     name = "reserve",
-    aliases = "incidx", // the name of the call in the contract
+    aliases = "incidx", // the RPC's name in the API
     description = "Reserves the next ids of a subject and prints the last of them.")
 final class ReserveCommand implements Callable<Integer> {
   @ParentCommand Brokerctl parent;

@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses a duration for a field that has whole seconds in 32 bits. */
+/** Parses a duration for a 32-bit field in whole seconds. */
 final class SecondsConverter implements ITypeConverter<Integer> {
 
   @Override
@@ -15,7 +15,7 @@ final class SecondsConverter implements ITypeConverter<Integer> {
     if (!duration.equals(Duration.ofSeconds(seconds))) {
       throw new TypeConversionException(
           "'%s' is not a whole number of seconds; write %ss"
-              .formatted(value, seconds + 1)); // never down to 0, which is no limit
+              .formatted(value, seconds + 1)); // never suggest 0, which means unlimited
     }
     if (seconds > Integer.MAX_VALUE) {
       throw new TypeConversionException(

@@ -21,14 +21,14 @@ import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 import org.raftbroker.client.RetryPolicy;
 
-/** The nodes that a command uses, and the client for them. One thread. */
+/** The nodes that a command uses, and the client for them. Not thread-safe. */
 final class Servers implements AutoCloseable {
-  /** A host that drops packets must not use up the time of the next ones in the list. */
+  /** A host that drops packets must not use up the time for the remaining hosts. */
   private static final int CONNECT_TIMEOUT_MILLIS = 3000;
 
   private static final Duration PUBLISH_ATTEMPT = Duration.ofSeconds(5);
 
-  // Not epoll: loading its native library takes a noticeable part of a short command.
+  // Uses NIO, because loading the native epoll library noticeably slows down a short command.
   private final EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
 
   private final List<String> addresses;
@@ -57,22 +57,22 @@ final class Servers implements AutoCloseable {
     return client;
   }
 
-  /** Returns a client that tries until the timeout, for changes during an election. */
+  /** Returns a client that retries until the timeout, so that changes survive an election. */
   BrokerClient retrying() {
     return client.withRetryFor(timeout);
   }
 
-  /** Returns a retrying client that leaves a silent node long before the timeout. */
+  /** Returns a retrying client that fails over from an unresponsive node long before the timeout. */
   BrokerClient publishing() {
     return retrying().withAttemptTimeout(PUBLISH_ATTEMPT);
   }
 
-  /** Asks a question at one server after another, once each. */
+  /** Sends a query, trying each server once. */
   <Q, A> A ask(MethodDescriptor<Q, A> method, Q question) throws InterruptedException {
     return answer(client.call(method, question, RetryPolicy.ALWAYS));
   }
 
-  /** Returns the pages of a list. Asks for each one when the stream needs it. */
+  /** Returns the pages of a list, which are fetched lazily. */
   <Q, A> Stream<A> pages(
       MethodDescriptor<Q, A> method, Function<String, Q> withToken, Function<A, String> nextToken) {
     Function<String, A> page =
@@ -90,17 +90,14 @@ final class Servers implements AutoCloseable {
         last -> nextToken.apply(last).isEmpty() ? null : page.apply(nextToken.apply(last)));
   }
 
-  /**
-   * Makes a change. One that can be repeated is tried until the timeout, so that it succeeds
-   * despite an election. Any other is sent at most once.
-   */
+  /** Makes a change. An idempotent change is retried until the timeout, so that it succeeds despite an election. Any other change is sent at most once. */
   <Q, A> A change(MethodDescriptor<Q, A> method, Q change, RetryPolicy retryPolicy)
       throws InterruptedException {
     BrokerClient suited = retryPolicy == RetryPolicy.ALWAYS ? retrying() : client;
     return answer(suited.call(method, change, retryPolicy));
   }
 
-  /** Waits for an answer; a failed call becomes a {@link Failure}. */
+  /** Waits for a response; a failed call becomes a {@link Failure}. */
   static <A> A answer(CompletableFuture<A> call) throws InterruptedException {
     try {
       return call.get();

@@ -9,12 +9,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.proto.admin.Replica;
 
-/**
- * The replicas of one shard: where they are, where they should be, and which ones are moving. Pure.
- *
- * @param wanted ids of the members that should have a replica; empty if unknown
+/**  The replicas of one shard: where they are, where they should be, and which ones are moving. Has no side effects.
+ * @param wanted IDs of the members that should have a replica; empty if unknown
  * @param replicas all described replicas, in the order of members
- * @param answering ids of the members that answered
+ * @param answering IDs of the members that responded
  */
 record ShardReplicas(
     int number, List<String> wanted, List<Placed> replicas, Set<String> answering) {
@@ -23,7 +21,7 @@ record ShardReplicas(
 
   record Placed(String memberId, Replica replica) {}
 
-  /** A replica that is arriving, and how many log entries it lacks; null if it is not there yet. */
+  /** A replica that is being added, and its lag in log entries, which is null if the replica does not exist yet. */
   record Arrival(String memberId, @Nullable Long behind) {
     private String text() {
       return "%s (%s)"
@@ -61,13 +59,13 @@ record ShardReplicas(
     return Math.max(0, committed - placed.replica().getAppliedIndex());
   }
 
-  /** Returns the replicas that members which answer should have, but that do not vote yet. */
+  /** Returns the replicas that are assigned to reachable members but are not voters yet. */
   List<Arrival> arriving() {
     List<Arrival> arriving = new ArrayList<>();
     for (String id : wanted) {
       Placed placed = at(id).orElse(null);
       if (placed == null) {
-        // If a member does not answer, its replicas are unknown.
+        // If a member does not respond, its replicas are unknown.
         if (answering.contains(id)) {
           arriving.add(new Arrival(id, null));
         }
@@ -78,7 +76,7 @@ record ShardReplicas(
     return arriving;
   }
 
-  /** Returns the ids of members that have a replica but should not; none if that is unknown. */
+  /** Returns the IDs of members that have a replica but should not; none if that is unknown. */
   List<String> leaving() {
     return wanted.isEmpty()
         ? List.of()
@@ -89,10 +87,7 @@ record ShardReplicas(
     return !arriving().isEmpty() || !leaving().isEmpty();
   }
 
-  /**
-   * Returns whether a replica has started to arrive or to leave; false if one is only missing. An
-   * arriving replica is first a learner, and the old one leaves only after it has arrived.
-   */
+  /** Returns whether a replica is being added or removed; false if a replica is merely missing. A new replica starts as a learner, and the old replica is removed only after the new replica has caught up. */
   boolean hasBegunToMove() {
     return !leaving().isEmpty()
         || arriving().stream().anyMatch(arrival -> arrival.behind() != null);

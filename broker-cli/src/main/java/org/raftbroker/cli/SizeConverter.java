@@ -4,7 +4,7 @@ import org.raftbroker.config.Units;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses a size, like the configuration of nodes. */
+/** Parses a size in the same syntax as the node configuration. */
 final class SizeConverter implements ITypeConverter<Long> {
   @Override
   public Long convert(String value) {

@@ -9,17 +9,13 @@ import org.raftbroker.proto.admin.ClusterDescription;
 import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 
-/**
- * A doubling of the shards: whether it may begin, and how far it has come. Pure.
- *
- * @param shards how many there are afterwards
+/**  Checks the preconditions and tracks the progress of doubling the shard count. Has no side effects.
+ * @param shards the target shard count
  */
 record SplitPlan(int shards) implements MoveGoal {
-  /**
-   * Returns the doubling that is in progress, or else the next one; fails if that must not begin.
-   *
-   * @param wanted null for twice the current number
-   */
+  /**  Returns the split in progress, or else plans the next split. Fails if its preconditions are not met.
+ * @param wanted the target shard count, or null for twice the current count
+ */
   static SplitPlan of(ClusterView view, @Nullable Integer wanted) {
     ClusterDescription map = view.map();
     if (map == null || !view.isPlaced()) {
@@ -70,7 +66,7 @@ record SplitPlan(int shards) implements MoveGoal {
     return obstacles;
   }
 
-  /** Returns why a shard's leader does not split it now. */
+  /** Returns the reason why a shard's leader cannot split the shard now, if any. */
   private static Optional<String> unhealthy(ShardReplicas shard) {
     if (shard.isMoving()) {
       return Optional.of(shard.moves());
@@ -92,7 +88,7 @@ record SplitPlan(int shards) implements MoveGoal {
         : Optional.empty();
   }
 
-  /** Returns what the doubling in progress is doing; empty if there is none. */
+  /** Describes the progress of the running split; empty if there is none. */
   static String progress(ClusterView view) {
     ClusterDescription map = view.map();
     return map == null ? "" : new SplitPlan(map.getTargetShards()).splitting(view, map);
@@ -124,7 +120,7 @@ record SplitPlan(int shards) implements MoveGoal {
     return pruning == 0 ? "" : "deleting the other half from " + Quantity.count(pruning, "shard");
   }
 
-  /** Ignores arriving replicas, which repeat the pruning as they replay the log. */
+  /** Ignores learners, which repeat the pruning as they replay the log. */
   private static boolean isPruning(ShardReplicas shard) {
     return shard.replicas().stream()
         .anyMatch(placed -> placed.replica().getPruning() && shard.votes(placed.memberId()));

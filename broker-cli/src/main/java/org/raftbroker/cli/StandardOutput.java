@@ -10,7 +10,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** Prints UTF-8, and remembers why writing has failed. A plain PrintStream forgets the cause. */
+/** Prints UTF-8, and records the cause of write errors. A plain PrintStream discards the cause. */
 final class StandardOutput extends PrintStream {
   private final AtomicReference<IOException> firstFailure;
 
@@ -23,12 +23,12 @@ final class StandardOutput extends PrintStream {
     this.firstFailure = firstFailure;
   }
 
-  /** Returns why output was lost. A reader that has left, such as {@code head}, is no loss. */
+  /** Returns the error that caused output to be lost. A pipe closed by its reader, such as {@code head}, does not count. */
   Optional<IOException> loss() {
     return Optional.ofNullable(firstFailure.get()).filter(failure -> !isBrokenPipe(failure));
   }
 
-  /** Compares with a real broken pipe, because Java offers only the text, which is translated. */
+  /** Compares the error with a real broken pipe error, because Java exposes only a localized message. */
   private static boolean isBrokenPipe(IOException failure) {
     try {
       Pipe pipe = Pipe.open();

@@ -14,7 +14,7 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Parses the value of {@code --from}: where a subscription starts. */
 final class StartAtConverter implements ITypeConverter<StartAt> {
-  /** A number with so many digits is a time in milliseconds. Ids after a restore have more. */
+  /** A number with this many digits is a timestamp in milliseconds. IDs after a restore have more digits. */
   private static final int TIME_DIGITS = 13;
 
   static final String TIMES =
@@ -22,7 +22,7 @@ final class StartAtConverter implements ITypeConverter<StartAt> {
 
   private static final String POSITION = "position:";
 
-  /** Returns a position as {@link #convert} accepts it. */
+  /** Formats a position in the syntax that {@link #convert} accepts. */
   static String text(ByteString position) {
     return POSITION + Base64.getEncoder().encodeToString(position.toByteArray());
   }

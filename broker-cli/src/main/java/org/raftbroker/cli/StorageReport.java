@@ -12,7 +12,7 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardStorage;
 import org.raftbroker.proto.admin.StorageCheck;
 
-/** The output of {@code brokerctl storage check}: what all members say about the databases. */
+/** The output of {@code brokerctl storage check}: each member's view of the databases. */
 record StorageReport(ClusterView view, Map<String, CheckStorageResponse> byMember) {
   private static final int MAX_SHOWN_RANGES = 20;
 

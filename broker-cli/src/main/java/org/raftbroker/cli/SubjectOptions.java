@@ -5,7 +5,7 @@ import org.raftbroker.config.Units;
 import org.raftbroker.proto.admin.SubjectSettings;
 import picocli.CommandLine.Option;
 
-/** The settings of a subject, as options. */
+/** The options for subject settings. */
 final class SubjectOptions {
   @Option(
       names = "--default-expiration",

@@ -14,7 +14,7 @@ import org.raftbroker.proto.admin.RetentionPolicy;
 import org.raftbroker.proto.admin.SubjectDescription;
 import org.raftbroker.proto.admin.SubjectSettings;
 
-/** Formats subjects for people and for scripts. */
+/** Formats subjects as text or JSON. */
 final class SubjectReport {
   private static final String NO_LIMIT = "no limit";
 
@@ -32,7 +32,7 @@ final class SubjectReport {
     }
   }
 
-  /** Returns the description of one subject, one property for each line. */
+  /** Returns the description of one subject, one property per line. */
   static List<String> text(SubjectDescription subject) {
     List<String> lines = new ArrayList<>();
     lines.add("subject: " + subject.getSubject());

@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Manages subjects, with a subcommand for each change. */
+/** Manages subjects, with a subcommand per operation. */
 @Command(
     name = "subjects",
     description = {
@@ -31,7 +31,7 @@ import picocli.CommandLine.ParentCommand;
       "Subjects need not be created: publishing to an unknown one creates it without settings."
     })
 final class SubjectsCommand {
-  /** The most subjects that a node returns at a time. */
+  /** The maximum page size that a node supports. */
   private static final int MAX_PAGE_SIZE = 1000;
 
   private static final int DELETIONS_AT_A_TIME = 200;
@@ -136,7 +136,7 @@ final class SubjectsCommand {
     ListSubjectsRequest.Builder request = ListSubjectsRequest.newBuilder().setPrefix(prefix);
     long left = limit;
     Servers servers = parent.servers();
-    // Print each page at once, because all subjects together may not fit into memory.
+    // Print each page immediately, because all subjects together may not fit into memory.
     do {
       request.setPageSize((int) Math.min(left, MAX_PAGE_SIZE));
       ListSubjectsResponse page = servers.ask(AdminGrpc.getListSubjectsMethod(), request.build());
@@ -152,7 +152,7 @@ final class SubjectsCommand {
       return;
     }
     page.getSubjectsList().forEach(subject -> SubjectReport.row(table, subject));
-    // If the first page is empty, the header waits for the first rows and their widths.
+    // If the first page is empty, defer the header until the column widths are known.
     if (page.getSubjectsCount() > 0 || page.getNextPageToken().isEmpty()) {
       table.take().forEach(parent.terminal::line);
     }
@@ -175,7 +175,7 @@ final class SubjectsCommand {
           @Nullable Long upToId,
       @Mixin Confirmation confirmation)
       throws InterruptedException, IOException {
-    // To a node, 0 means all messages. A script that calculates 0 does not mean that.
+    // The server treats 0 as "all messages", which is not what a script that computed 0 intends.
     if (upToId != null && upToId < 1) {
       throw Failure.usage("--up-to " + upToId + ": ids start at 1; without it, all are removed");
     }
@@ -260,7 +260,7 @@ final class SubjectsCommand {
       try {
         printDeleted(subjects.get(i), Servers.answer(calls.get(i)));
       } catch (Failure e) {
-        if (e.exitCode() != ExitCode.NOT_FOUND) { // else another client has deleted it
+        if (e.exitCode() != ExitCode.NOT_FOUND) { // NOT_FOUND: another client deleted it
           failed = e;
         }
       }

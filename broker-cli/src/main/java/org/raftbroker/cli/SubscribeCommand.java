@@ -89,15 +89,15 @@ final class SubscribeCommand implements Callable<Integer> {
     SubscriptionOptions options =
         SubscriptionOptions.of(subject)
             .startingAt(from)
-            // Always needed: a progress frame means that no more messages are waiting, so the
-            // output is flushed.
+            // Always request progress frames: a progress frame means that no more messages are
+            // waiting, so the output is flushed.
             .withProgress()
             .resumingFor(noReconnect ? Duration.ZERO : reconnectFor)
             .listenedToBy(new Notes());
     try (Subscription subscription = parent.servers().client().subscribe(options)) {
       long printed = 0;
       while (printed < count) {
-        // No message is waiting, so flush the output instead of delaying it until the next one.
+        // No message is waiting, so flush the output instead of delaying it until the next message.
         if (!subscription.ready() && !terminal.flush()) {
           return ExitCode.OK;
         }
@@ -128,7 +128,7 @@ final class SubscribeCommand implements Callable<Integer> {
       parent.terminal.note(
           "progress: resume with --from " + StartAtConverter.text(frame.getPosition()));
     } else {
-      // The text output only has bodies.
+      // In text format, standard output contains only bodies.
       parent.terminal.note("progress: everything up to id " + headId + " was delivered");
     }
   }

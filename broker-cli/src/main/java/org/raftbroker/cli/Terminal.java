@@ -11,15 +11,12 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The input and output of a command. Output is buffered, so a command must flush it when it has
- * nothing more to write for now. If it is interactive, a person can answer questions.
- */
+/** The input and output of a command. Output is buffered, so a command must flush it when it has nothing more to write for now. An interactive terminal can prompt the user. */
 record Terminal(InputStream in, StandardOutput out, PrintStream err, boolean interactive) {
   private static final int OUTPUT_BUFFER_BYTES = 64 * 1024;
 
-  // Null if there is no terminal. This also holds for Java 22 and newer, because bin/brokerctl
-  // selects the console implementation.
+  // System.console() is null if there is no terminal. This also holds for Java 22 and newer,
+  // because bin/brokerctl selects the console implementation.
   @SuppressWarnings("SystemConsoleNull")
   static Terminal ofProcess() {
     return new Terminal(
@@ -32,12 +29,12 @@ record Terminal(InputStream in, StandardOutput out, PrintStream err, boolean int
   }
 
   void line(String line) {
-    // Not println, so that line ends are the same on every platform.
+    // Avoid println, so that line endings are the same on every platform.
     out.print(line);
     out.write('\n');
   }
 
-  /** Writes the bytes of a body, and a line end unless it is {@code raw}. */
+  /** Writes a body, followed by a newline unless {@code raw} is set. */
   void body(ByteString body, boolean raw) {
     out.writeBytes(body.toByteArray());
     if (!raw) {
@@ -45,13 +42,13 @@ record Terminal(InputStream in, StandardOutput out, PrintStream err, boolean int
     }
   }
 
-  /** Prints a note for people on standard error. */
+  /** Prints an informational message on standard error. */
   void note(String line) {
     err.print(line + "\n");
     err.flush();
   }
 
-  /** Returns the line that the person types, or null if the input ends. */
+  /** Prompts the user and returns the reply, or null at the end of input. */
   @Nullable String ask(String question) throws IOException {
     err.print(question);
     err.flush();

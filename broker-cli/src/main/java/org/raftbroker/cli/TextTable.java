@@ -5,17 +5,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * A table whose columns are as wide as their widest cell so far. A table that is too large for
- * memory can be taken in parts: later parts align with earlier ones, unless they have a wider cell.
- */
+/** A table whose columns are as wide as their widest cell so far. A table that is too large for memory can be printed in parts: later parts align with earlier ones, unless they have a wider cell. */
 final class TextTable {
   private static final String GAP = "  ";
 
   private final List<List<String>> rows = new ArrayList<>();
   private final int[] widths;
 
-  /** Creates a table with these titles of columns, separated by commas. */
+  /** Creates a table with the given comma-separated column titles. */
   TextTable(String titles) {
     List<String> header = List.of(titles.split(",", -1));
     widths = new int[header.size()];
@@ -31,7 +28,7 @@ final class TextTable {
             .toList());
   }
 
-  /** Returns a cell for any text that a worker may report, without line ends and escapes. */
+  /** Sanitizes worker-supplied text for a cell by removing line breaks and escape characters. */
   static String cell(String text) {
     return text.isEmpty() ? "-" : text.replaceAll("\\p{Cc}+", " ");
   }

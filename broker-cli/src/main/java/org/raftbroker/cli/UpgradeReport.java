@@ -34,7 +34,7 @@ record UpgradeReport(ClusterDescription map) {
             until);
   }
 
-  /** Returns null if the node that answered does not know the cluster map. */
+  /** Returns null if the node that responded does not know the cluster map. */
   @Nullable Map<String, Object> json() {
     if (map.getVersion() == 0) {
       return null;
@@ -46,7 +46,7 @@ record UpgradeReport(ClusterDescription map) {
         "finalizeAtMillis", map.getFinalizeAtMillis() == 0 ? null : map.getFinalizeAtMillis());
   }
 
-  /** Returns whether a member supports a level that the cluster has not decided to use yet. */
+  /** Returns whether a member supports a feature level above the cluster's target level. */
   private boolean isUpgrading() {
     return highest() > map.getTargetLevel();
   }

@@ -18,7 +18,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
-/** Checks a whole subject at each given server. */
+/** Verifies a whole subject on each given server. */
 @Command(
     name = "verify",
     description = {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class FsyncProbeTest {
   @Test
-  void fsyncIsTimedAndLeavesNothingBehind(@TempDir Path dir) throws IOException {
+  void measuresFsyncAndDeletesItsFile(@TempDir Path dir) throws IOException {
     assertThat(FsyncProbe.medianMillis(dir)).isBetween(0.001, 1000.0);
     try (Stream<Path> left = Files.list(dir)) {
       assertThat(left).isEmpty();
@@ -20,7 +20,7 @@ class FsyncProbeTest {
   }
 
   @Test
-  void missingProbeDirIsNamed(@TempDir Path dir) {
+  void reportsMissingProbeDirectory(@TempDir Path dir) {
     assertThatThrownBy(() -> FsyncProbe.medianMillis(dir.resolve("none")))
         .isInstanceOf(BenchException.class)
         .hasMessageContaining("--probe-dir");

@@ -8,7 +8,7 @@ class IdLedgerTest {
   private final IdLedger ledger = new IdLedger();
 
   @Test
-  void idsInAnyOrderAreDense() {
+  void outOfOrderIdsLeaveNoGaps() {
     for (long id : new long[] {3, 1, 2, 5, 4}) {
       assertThat(ledger.acknowledge(id)).isTrue();
     }
@@ -18,7 +18,7 @@ class IdLedgerTest {
   }
 
   @Test
-  void idGivenTwiceIsFound() {
+  void detectsDuplicateId() {
     ledger.acknowledge(1);
 
     assertThat(ledger.acknowledge(1)).isFalse();
@@ -27,7 +27,7 @@ class IdLedgerTest {
   }
 
   @Test
-  void idsThatNobodyGotAreCounted() {
+  void countsUnacknowledgedIds() {
     ledger.acknowledge(2);
     ledger.acknowledge(10);
 

@@ -26,7 +26,7 @@ class PaceTest {
   }
 
   @Test
-  void openLoopCountsFromWhenAMessageWasToBeSent() {
+  void openLoopMeasuresFromTheScheduledSendTime() {
     Pace pace = Pace.of(1_000, START);
     long late = START + 3_500_000;
 

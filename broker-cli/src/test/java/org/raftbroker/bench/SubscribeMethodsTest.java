@@ -15,7 +15,7 @@ import org.raftbroker.proto.MessageResponse;
 /** Compares the hand-written parsers with the generated classes. */
 class SubscribeMethodsTest {
   @Test
-  void deliveredMessageIsRead() {
+  void decodesDeliveredMessage() {
     MessageResponse message = message(42, 256);
 
     assertThat(parse(SubscribeMethods.SINGLE, message))
@@ -23,7 +23,7 @@ class SubscribeMethodsTest {
   }
 
   @Test
-  void bodyWithoutAStampIsRead() {
+  void decodesBodyWithoutTimestamp() {
     MessageResponse message =
         MessageResponse.newBuilder().setId(1).setBody(ByteString.copyFromUtf8("short")).build();
 
@@ -32,7 +32,7 @@ class SubscribeMethodsTest {
   }
 
   @Test
-  void batchesAreRead() {
+  void decodesBatches() {
     MessageBatch batch =
         MessageBatch.newBuilder().addMessages(message(7, 12)).addMessages(message(8, 5000)).build();
 

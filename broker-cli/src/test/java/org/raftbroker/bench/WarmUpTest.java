@@ -17,7 +17,7 @@ final class WarmUpTest {
   }
 
   @Test
-  void goesOnWhileTheRateRises() {
+  void continuesWhileTheRateRises() {
     assertThat(WarmUp.UNTIL_STEADY.isEnough(seconds(60, second -> 1_000 + 20 * second))).isFalse();
     assertThat(
             WarmUp.UNTIL_STEADY.isEnough(
@@ -26,12 +26,12 @@ final class WarmUpTest {
   }
 
   @Test
-  void aWarmUpOfGivenLengthIsNotCutShort() {
+  void fixedWarmUpDoesNotEndEarly() {
     assertThat(WarmUp.of(Duration.ofSeconds(60)).isEnough(seconds(59, second -> 1_000))).isFalse();
   }
 
   @Test
-  void cannotBeNegative() {
+  void rejectsNegativeDuration() {
     assertThatThrownBy(() -> WarmUp.of(Duration.ofSeconds(-1)))
         .isInstanceOf(BenchException.class)
         .hasMessageContaining("--warm-up");

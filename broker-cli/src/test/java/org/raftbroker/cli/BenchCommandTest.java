@@ -50,7 +50,7 @@ class BenchCommandTest {
   }
 
   @Test
-  void openLoopOffersTheRateThatIsAskedFor() {
+  void openLoopSendsAtTheRequestedRate() {
     long begun = System.nanoTime();
     JsonObject json = json(bench("publish", "--mode", "unary", "--rate", "200"));
     double seconds = (System.nanoTime() - begun) / 1e9;
@@ -62,7 +62,7 @@ class BenchCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"unary", "stream"})
-  void nodeThatDiesWhileMeasuredIsReplacedByTheOthers(String mode) throws Exception {
+  void failsOverWhenANodeCrashesDuringTheRun(String mode) throws Exception {
     try (RunningCtl bench = publishing(broker.address() + "," + other.address(), mode)) {
       bench.awaitErr("measure   1 s");
 
@@ -76,7 +76,7 @@ class BenchCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"unary", "stream"})
-  void whatNobodyAnswersIsCounted(String mode) throws Exception {
+  void countsMessagesWithoutAResponse(String mode) throws Exception {
     try (RunningCtl bench = publishing(broker.address(), mode)) {
       bench.awaitErr("measure   1 s");
 
@@ -142,8 +142,8 @@ class BenchCommandTest {
   }
 
   @Test
-  void brokerThatGivesAnIdTwiceIsFound() throws Exception {
-    // Two separate stores in one list of servers. Each gives its own ids, which a cluster must
+  void detectsDuplicateIdsFromTheBroker() throws Exception {
+    // Two separate stores in one list of servers. Each assigns its own IDs, which a cluster must
     // never do.
     try (MemoryBroker forked = new MemoryBroker(new MemoryStore())) {
       Ctl run =
@@ -163,7 +163,7 @@ class BenchCommandTest {
   }
 
   @Test
-  void textNamesWhatWasMeasured() {
+  void textOutputDescribesTheWorkload() {
     Ctl run =
         Ctl.run(
             "--server",
@@ -187,7 +187,7 @@ class BenchCommandTest {
   }
 
   @Test
-  void impossibleSettingsAreRefused() {
+  void rejectsInvalidSettings() {
     assertThat(bench("publish", "--body", "3").err()).startsWith("error: BENCH body of 3 bytes");
     assertThat(bench("publish", "--outstanding", "0").err())
         .contains("at least 1 must be outstanding");
@@ -195,7 +195,7 @@ class BenchCommandTest {
   }
 
   @Test
-  void nodeThatIsDownIsNamed() {
+  void reportsUnreachableNode() {
     other.close();
 
     Ctl run = bench("publish");

@@ -59,7 +59,7 @@ class BrokerctlTest {
     assertThat(ctl("publish", "orders", "world").out()).isEqualTo("2\n");
   }
 
-  /** An argument that began with @ was replaced by the content of that file. */
+  /** Regression test: an argument that began with @ was replaced by the content of that file. */
   @Test
   void publishTakesItsArgumentsLiterally(@TempDir Path dir) throws IOException {
     Path file = Files.writeString(dir.resolve("private"), "secret");
@@ -74,7 +74,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void refusesAnArgumentThatWasNotUtf8() {
+  void rejectsNonUtf8Argument() {
     Ctl run = ctl("publish", "orders", new String(new byte[] {'a', (byte) 0xff}, UTF_8));
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -82,7 +82,7 @@ class BrokerctlTest {
     assertThat(broker.calls()).isZero();
   }
 
-  /** A backup onto a full disk ended with 0. */
+  /** Regression test: a backup to a full disk exited with code 0. */
   @ParameterizedTest
   @ValueSource(strings = {"subscribe orders --from 1", "fetch orders 1", "publish orders x", "-h"})
   void failsIfItsOutputIsLost(String command) {
@@ -120,7 +120,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void publishSendsAFileByteByByte(@TempDir Path dir) throws IOException {
+  void publishSendsFileContentsUnchanged(@TempDir Path dir) throws IOException {
     byte[] bytes = {0, (byte) 0xff, '\n', 13, 10, (byte) 0xc3};
     Path file = Files.write(dir.resolve("body"), bytes);
 
@@ -131,7 +131,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void publishWithoutABodyIsWrongUsage() {
+  void publishWithoutABodyIsAUsageError() {
     Ctl run = ctl("publish", "orders");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -140,7 +140,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void refusalIsOneLineWithCodeAndReason() {
+  void printsErrorOnOneLineWithCodeAndReason() {
     Ctl run = ctl("publish", "bad subject", "x");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
@@ -150,7 +150,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void publishIsTriedAgainWhileThereIsNoQuorum() {
+  void publishIsRetriedWhileThereIsNoQuorum() {
     broker.refuseNext(3);
 
     Ctl run = ctl("publish", "orders", "hello");
@@ -170,14 +170,14 @@ class BrokerctlTest {
   }
 
   @Test
-  void publishWithAKeyHappensOnce() {
+  void publishWithAKeyIsIdempotent() {
     assertThat(ctl("publish", "orders", "hello", "--idempotency-key", "k").out()).isEqualTo("1\n");
     assertThat(ctl("publish", "orders", "hello", "--idempotency-key", "k").out()).isEqualTo("1\n");
     assertThat(store.head("orders")).isEqualTo(1);
   }
 
   @Test
-  void nextServerIsAskedWhenTheFirstIsDown() {
+  void failsOverWhenTheFirstServerIsDown() {
     broker.close();
 
     Ctl run = both("publish", "orders", "hello");
@@ -188,7 +188,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void noServerAtAllIsUnavailable() {
+  void reportsUnavailableWhenNoServerIsReachable() {
     broker.close();
 
     Ctl run = ctl("fetch", "orders", "1");
@@ -201,7 +201,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void whatMustNotHappenTwiceIsNotTriedAgain() {
+  void doesNotRetryNonIdempotentCalls() {
     broker.refuseNext(1);
 
     Ctl run = both("reserve", "orders");
@@ -230,7 +230,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void linesAreRepeatedOnceAfterAPublishStreamBroke() {
+  void resendsLinesOnceAfterPublishStreamFailure() {
     broker.breakPublishStreamAfter(3);
 
     Ctl run = withInput(lines(10), "publish", "orders", "-");
@@ -242,7 +242,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void linesThatNoServerAnswersAreNamed() {
+  void reportsUnacknowledgedLines() {
     broker.close();
 
     Ctl run = withInput(lines(10), "publish", "orders", "-", "--timeout", "500ms");
@@ -255,7 +255,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void brokenPublishStreamWithKeysGoesOnAtTheNextServer() {
+  void publishStreamWithKeysFailsOverToTheNextServer() {
     broker.breakPublishStreamAfter(250);
 
     Ctl run =
@@ -285,7 +285,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void fetchWritesBytesThatAreNoTextAsTheyAre() {
+  void fetchWritesBinaryBodyUnchanged() {
     byte[] bytes = {0, (byte) 0xff, 10, (byte) 0xc3};
     store.publish(
         PublishRequest.newBuilder()
@@ -300,7 +300,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void jsonOfAMessageIsProtobufsStandardMapping() throws Exception {
+  void messageJsonUsesTheStandardProtobufMapping() throws Exception {
     ctl("publish", "orders", "hello", "--header", "k=v", "--expires", "1s");
 
     Ctl run = ctl("fetch", "orders", "1", "--output", "json");
@@ -333,7 +333,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void fetchTellsKindsOfAbsenceApart() {
+  void fetchDistinguishesNotFoundReasons() {
     publish("orders", "a");
     store.reserve("orders", 1);
     store.expire("orders", 1);
@@ -359,7 +359,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void broadcastPrintsHowManyWereReached() throws Exception {
+  void broadcastPrintsTheSubscriberCount() throws Exception {
     try (RunningCtl subscriber =
         RunningCtl.start("--server", broker.address(), "subscribe", "news", "--count", "1")) {
       subscriber.awaitErr("subscribed to news");
@@ -373,7 +373,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void subscribeStartsWhereItIsTold() {
+  void subscribeStartsAtTheRequestedPosition() {
     IntStream.rangeClosed(1, 5).forEach(i -> publish("orders", "m" + i));
 
     assertThat(subscribe("earliest", 5)).containsExactly("m1", "m2", "m3", "m4", "m5");
@@ -385,7 +385,7 @@ class BrokerctlTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"yesterday", "2026-13-01", "12.5", "", "@x", "10 m", "position:?"})
-  void subscribeRefusesAStartThatIsNone(String from) {
+  void subscribeRejectsInvalidStartPosition(String from) {
     Ctl run = ctl("subscribe", "orders", "--from", from);
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -393,7 +393,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void subscribeDeliversNewMessagesAtOnce() throws Exception {
+  void subscribeDeliversNewMessagesImmediately() throws Exception {
     publish("orders", "before");
     try (RunningCtl subscriber =
         RunningCtl.start("--server", broker.address(), "subscribe", "orders", "--with-ids")) {
@@ -428,7 +428,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void subscribeShowsProgressWhenAskedTo() throws Exception {
+  void subscribeShowsProgressOnRequest() throws Exception {
     publish("orders", "a");
     try (RunningCtl subscriber =
         RunningCtl.start(
@@ -446,7 +446,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void subscribeResumesAtTheNextServerWithoutGapOrRepeat() throws Exception {
+  void subscribeFailsOverWithoutGapsOrDuplicates() throws Exception {
     publish("orders", "m1");
     try (RunningCtl subscriber =
         RunningCtl.start(
@@ -466,7 +466,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void subscribeThatSawNothingYetResumesWhereItStood() throws Exception {
+  void subscribeKeepsItsPositionWhenResumingBeforeTheFirstMessage() throws Exception {
     publish("orders", "before");
     try (RunningCtl subscriber =
         RunningCtl.start("--server", servers(), "subscribe", "orders", "--count", "1")) {
@@ -480,7 +480,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void subscribeEndsWithTheConnectionWhenAskedTo() throws Exception {
+  void subscribeExitsOnDisconnectIfReconnectIsDisabled() throws Exception {
     try (RunningCtl subscriber =
         RunningCtl.start("--server", servers(), "subscribe", "orders", "--no-reconnect")) {
       subscriber.awaitErr("subscribed to orders");
@@ -494,7 +494,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void subscribeToAnInvalidSubjectIsRefused() {
+  void subscribeToAnInvalidSubjectIsRejected() {
     Ctl run = ctl("subscribe", "bad subject");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.REFUSED);
@@ -583,7 +583,7 @@ class BrokerctlTest {
   }
 
   @Test
-  void wrongUsageNamesTheHelp() {
+  void usageErrorPointsToHelp() {
     Ctl run = Ctl.run("fetch", "orders", "first");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -593,14 +593,14 @@ class BrokerctlTest {
   }
 
   @Test
-  void helpIsAlsoACommandAndTheAnswerToNoArguments() {
+  void printsHelpForHelpCommandAndForNoArguments() {
     assertThat(Ctl.run()).isEqualTo(Ctl.run("--help"));
     assertThat(Ctl.run("help", "subjects", "list"))
         .isEqualTo(Ctl.run("subjects", "list", "--help"));
   }
 
   @Test
-  void wrongValuesAreReportedInTheWordsOfTheHelp() {
+  void invalidValueErrorsUseTheTermsFromHelp() {
     assertThat(ctl("fetch", "orders", "first").err())
         .contains("for ID: 'first' is not a whole number");
     assertThat(ctl("fetch", "orders", "1", "2").err()).contains("Unknown argument: '2'");
@@ -628,7 +628,7 @@ class BrokerctlTest {
           consume g --count 0                        | at least 1
           publish a - --expected-last-id 0           | is for one message
           """)
-  void wrongUsageOfGroupsNamesTheFix(String words, String fix) {
+  void groupsUsageErrorsSuggestAFix(String words, String fix) {
     Ctl run = ctl(words.split(" ", -1));
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -636,11 +636,11 @@ class BrokerctlTest {
   }
 
   @Test
-  void namesTheNearestCommandAndOption() {
+  void suggestsTheClosestCommandAndOption() {
     assertThat(Ctl.run("publsh", "orders", "x").err()).contains("did you mean publish?");
     assertThat(ctl("publish", "orders", "x", "--expire", "5s").err())
         .contains("did you mean --expires?");
-    // --max-body is the first option with common letters, but not the nearest one.
+    // --max-body is the first option with common letters, but not the closest match.
     assertThat(ctl("subjects", "create", "orders", "--max-mesages", "5").err())
         .contains("did you mean --max-messages?");
     assertThat(ctl("subjects", "create", "orders", "--max-bite=5").err())

@@ -52,7 +52,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void oneThatLeftIsNoProblemAndNotWaitedFor() {
+  void departedMemberIsNeitherAProblemNorAwaited() {
     nodes.get(2).close();
     for (int i = 0; i < 2; i++) {
       NodeDescription.Builder seen = description(i, true);
@@ -86,7 +86,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void showsWhatIsNotArchivedYetWhereTheShardIsLed() {
+  void showsArchiveBacklogOfTheLeader() {
     describe(
         0,
         true,
@@ -147,7 +147,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void namesAMemberThatIsDown() {
+  void reportsAMemberThatIsDown() {
     nodes.get(2).close();
 
     Ctl run = ctl("cluster", "--check");
@@ -160,7 +160,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void namesWhatIsWrongWithReplicas() {
+  void reportsReplicaProblems() {
     describe(0, false, replica(0, Role.CANDIDATE, 100), replica(1, Role.FOLLOWER, 7));
     describe(
         1,
@@ -184,7 +184,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void anyServerOfTheListWillDo() {
+  void usesAnyReachableServerInTheList() {
     nodes.get(0).close();
 
     Ctl run = Ctl.run("--server", nodes.get(0).address() + "," + nodes.get(1).address(), "cluster");
@@ -193,7 +193,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void transferAsksTheLeaderOfTheShard() {
+  void transferIsSentToTheShardLeader() {
     Ctl run = ctl("cluster", "transfer", "1", "--to", "n3");
 
     assertThat(run.out()).isEqualTo("n3\n");
@@ -204,7 +204,7 @@ class ClusterCommandTest {
   }
 
   @Test
-  void transferOfAnUnknownShardIsWrongUsage() {
+  void transferOfAnUnknownShardIsAUsageError() {
     Ctl run = ctl("cluster", "transfer", "9");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);

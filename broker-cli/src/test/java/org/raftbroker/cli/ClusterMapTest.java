@@ -11,7 +11,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** How {@code brokerctl cluster} shows wanted placements and moving replicas. */
+/** Tests how {@code brokerctl cluster} shows desired placements and moving replicas. */
 @Tag("integration")
 class ClusterMapTest {
   private ClusterNodes nodes;
@@ -27,7 +27,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void aClusterAtRestHasNoProblems() {
+  void stableClusterHasNoProblems() {
     Ctl run = ctl("cluster");
 
     assertThat(run.lines().get(0)).isEqualTo("cluster local: 5 members, 2 shards, no problems");
@@ -35,12 +35,12 @@ class ClusterMapTest {
     assertThat(run.lines())
         .anyMatch(line -> line.matches("MEMBER +GRPC +HTTP +MEMBERSHIP +STATE .*"))
         .anyMatch(line -> line.matches("n1 .* http:1 +active +up .*"))
-        // It should have no replica, so it does not have to be ready.
+        // n5 has no replicas assigned, so it does not have to be ready.
         .anyMatch(line -> line.matches("n5 .* active +not ready .*"));
   }
 
   @Test
-  void aMemberWithoutAReplicaIsANoteAndNoProblem() {
+  void memberWithoutReplicasIsOnlyANote() {
     Ctl run = ctl("cluster", "--check");
     JsonArray members = json().getAsJsonArray("members");
 
@@ -52,7 +52,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void showsWhatADrainDoesStepByStep() {
+  void showsEachStepOfADrain() {
     nodes.cluster().place("n1", "n2", "n5");
     ctl("cluster", "drain", "n1", "--no-wait");
 
@@ -70,7 +70,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void membersThatDrainAndReplicasThatMoveAreNoProblem() {
+  void drainingMembersAndMovingReplicasAreNotProblems() {
     ctl("cluster", "drain", "n1", "--no-wait");
     nodes.cluster().steps(2);
 
@@ -83,7 +83,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void saysThatTheRebalanceIsPaused() {
+  void reportsPausedRebalance() {
     ctl("cluster", "pause");
     ctl("cluster", "move", "0", "--from", "n1", "--to", "n5", "--no-wait");
 
@@ -116,7 +116,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void asksMembersThatOnlyTheMapHas() {
+  void queriesMembersListedOnlyInTheMap() {
     nodes.cluster().hide("n4");
 
     Ctl run = ctl("cluster");
@@ -127,7 +127,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void showsAMemberThatTheMapDoesNotHave() {
+  void showsAMemberMissingFromTheMap() {
     ctl("cluster", "remove", "n5", "--yes", "--no-wait");
     nodes.cluster().step();
 
@@ -138,7 +138,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void goesByTheNewestMapThatAMemberKnows() {
+  void usesTheNewestMapOfAnyMember() {
     nodes.cluster().cutOff("n1");
     Ctl.run(nodes.asking("n2", "cluster", "pause"));
 
@@ -146,7 +146,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void aMajorityIsOneOfTheReplicasOfAShard() {
+  void computesQuorumFromEachShardsReplicas() {
     nodes.stop("n3", "n4", "n5");
 
     assertThat(ctl("cluster").lines())
@@ -172,7 +172,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void aRemovedMemberMayBeStoppedThoughItIsInConfigurations() {
+  void removedMemberMayBeStoppedWhileStillConfigured() {
     nodes.cluster().configure("n5");
     ctl("cluster", "remove", "n5", "--yes", "--no-wait");
     nodes.cluster().step();
@@ -185,7 +185,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void aMissingReplicaIsAProblemUnlessItIsOnItsWay() {
+  void missingReplicaIsAProblemUnlessItIsBeingAdded() {
     nodes.cluster().lose(0, "n3");
 
     assertThat(ctl("cluster").lines())
@@ -201,7 +201,7 @@ class ClusterMapTest {
   }
 
   @Test
-  void aShardWithoutAnyReplicaIsNotForgotten() {
+  void reportsAShardWithoutReplicas() {
     for (String id : new String[] {"n2", "n3", "n4"}) {
       nodes.cluster().lose(1, id);
     }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.raftbroker.proto.admin.ClusterMember.State;
 
-/** The commands that change the placement of replicas. */
+/** Tests the commands that change replica placement. */
 @Tag("integration")
 class ClusterMoveTest {
   private ClusterNodes nodes;
@@ -25,7 +25,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void drainTellsHowFarItIsUntilTheMemberIsEmpty() throws Exception {
+  void drainReportsProgressUntilTheMemberIsEmpty() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "drain", "n1")) {
       run.awaitErr("n1 has 1 replica; 1 shard to go\n");
       nodes.cluster().step();
@@ -46,7 +46,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void drainNeedNotBeWaitedFor() {
+  void drainCanReturnWithoutWaiting() {
     Ctl run = ctl("cluster", "drain", "n1", "--no-wait");
 
     assertThat(run.exitCode()).isZero();
@@ -57,13 +57,13 @@ class ClusterMoveTest {
   }
 
   @Test
-  void drainOfAnEmptyMemberIsDoneAtOnce() {
+  void drainOfAnEmptyMemberCompletesImmediately() {
     assertThat(ctl("cluster", "drain", "n5", "--output", "json").out())
         .isEqualTo("{\"member\":\"n5\",\"membership\":\"DRAINING\",\"done\":true}\n");
   }
 
   @Test
-  void drainOfADeadMemberIsDoneWhenItIsReplaced() throws Exception {
+  void drainOfADeadMemberCompletesWhenItIsReplaced() throws Exception {
     nodes.stop("n1");
     try (RunningCtl run = running("n2", "cluster", "drain", "n1")) {
       run.awaitErr("n1 does not answer, and not all shards have their replicas elsewhere yet");
@@ -74,14 +74,14 @@ class ClusterMoveTest {
   }
 
   @Test
-  void drainIsRepeatedUntilAServerTakesIt() {
+  void drainIsRetriedUntilAServerAcceptsIt() {
     nodes.node("n1").refuseNext(1);
 
     assertThat(ctl("cluster", "drain", "n5").exitCode()).isZero();
   }
 
   @Test
-  void ctrlCEndsOnlyTheWaiting() throws Exception {
+  void ctrlCCancelsOnlyTheWait() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "drain", "n1")) {
       run.awaitErr("1 shard to go\n");
 
@@ -95,7 +95,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void aWaitThatTakesTooLongSaysWhatIsLeft() {
+  void waitTimeoutReportsRemainingWork() {
     Ctl run = ctl("cluster", "drain", "n1", "--wait-timeout", "0");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.UNAVAILABLE);
@@ -107,7 +107,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void theTimeoutOfACallIsNoneOfTheWaiting() throws Exception {
+  void callTimeoutDoesNotLimitTheWait() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "drain", "n1", "--timeout", "2s")) {
       // The command checks the map every half second, so this takes longer than the timeout.
       run.awaitErr("n1 has 1 replica; 1 shard to go\n");
@@ -124,7 +124,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void drainEndsWhenSomebodyActivatesTheMemberAgain() throws Exception {
+  void drainStopsWhenTheMemberIsReactivated() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "drain", "n1")) {
       run.awaitErr("1 shard to go\n");
 
@@ -140,7 +140,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void drainWhilePausedSaysThatNothingMoves() {
+  void drainWarnsWhenRebalanceIsPaused() {
     assertThat(ctl("cluster", "pause").out()).isEqualTo("the rebalance is paused\n");
 
     Ctl run = ctl("cluster", "drain", "n1", "--no-wait");
@@ -154,7 +154,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeAsksForTheMembersNameAndWaitsUntilItIsNone() throws Exception {
+  void removePromptsForTheMemberNameAndWaitsForRemoval() throws Exception {
     try (RunningCtl run = running("n2", "cluster", "remove", "n1", "--yes")) {
       run.awaitErr("n1 has 1 replica; 1 shard to go\n");
       nodes.cluster().steps(4);
@@ -193,7 +193,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeInAScriptNeedsYes() {
+  void nonInteractiveRemoveRequiresYesFlag() {
     Ctl run = ctl("cluster", "remove", "n5");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -202,7 +202,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeOfAnUnknownMemberIsRefused() {
+  void removeOfAnUnknownMemberIsRejected() {
     Ctl asked = Ctl.atTerminal("n9\n", nodes.asking("n1", "cluster", "remove", "n9"));
     Ctl unasked = ctl("cluster", "remove", "n9", "--yes");
 
@@ -216,7 +216,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeGoesOnAtOtherServersWhenTheMemberStops() throws Exception {
+  void removeFailsOverWhenTheMemberStops() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "remove", "n1", "--yes")) {
       run.awaitErr("1 shard to go\n");
       nodes.cluster().steps(3);
@@ -229,7 +229,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeDoesNotBelieveTheOldMapOfTheMemberThatLeft() throws Exception {
+  void removeIgnoresTheStaleMapOfTheRemovedMember() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "remove", "n1", "--yes", "--output", "json")) {
       run.awaitErr("1 shard to go\n");
       nodes.cluster().cutOff("n1");
@@ -241,7 +241,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void removeThatWasDoneBeforeItsAnswerWasLostIsDone() {
+  void removeSucceedsWhenItsResponseIsLost() {
     nodes.node("n1").loseNextChange(nodes.cluster()::step);
 
     Ctl run = ctl("cluster", "remove", "n5", "--yes");
@@ -251,7 +251,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void moveWaitsUntilTheReplicaIsThere() throws Exception {
+  void moveWaitsUntilTheReplicaHasMoved() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "move", "0", "--from", "n1", "--to", "n5")) {
       run.awaitErr("shard 0 does not vote at n5 yet; shard 0 moves n1 -> n5 (not there yet)\n");
       nodes.cluster().steps(2);
@@ -263,7 +263,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void moveIsNotRepeatedWhenItMayHaveHappened() {
+  void moveIsNotRetriedAfterAnUnknownOutcome() {
     nodes.node("n1").loseNextChange(() -> {});
 
     Ctl run = ctl("cluster", "move", "0", "--from", "n1", "--to", "n5");
@@ -273,7 +273,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void moveIsRefusedInTheWordsOfTheServer() {
+  void rejectedMovePrintsTheServerError() {
     Ctl refused = ctl("cluster", "move", "0", "--from", "n4", "--to", "n5");
     Ctl unknown = ctl("cluster", "move", "7", "--from", "n1", "--to", "n5");
 
@@ -285,7 +285,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void moveEndsWhenSomebodyWantsTheReplicaElsewhere() throws Exception {
+  void moveStopsWhenTheReplicaIsReassigned() throws Exception {
     try (RunningCtl run = running("n1", "cluster", "move", "0", "--from", "n1", "--to", "n5")) {
       run.awaitErr("(not there yet)\n");
       ctl("cluster", "move", "0", "--from", "n5", "--to", "n4", "--no-wait");
@@ -299,7 +299,7 @@ class ClusterMoveTest {
   }
 
   @Test
-  void serversWithoutAMapAreNamedAsTheCause() throws IOException {
+  void reportsServersWithoutClusterMapSupport() throws IOException {
     try (MemoryBroker old = new MemoryBroker(new MemoryStore())) {
       Ctl run = Ctl.run("--server", old.address(), "cluster", "drain", "n1");
 

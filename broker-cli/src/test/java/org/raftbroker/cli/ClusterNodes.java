@@ -37,7 +37,7 @@ final class ClusterNodes implements AutoCloseable {
     }
   }
 
-  /** Returns the arguments with which brokerctl asks a node. */
+  /** Returns the arguments for running brokerctl against a node. */
   String[] asking(String id, String... args) {
     String[] all = new String[args.length + 2];
     all[0] = "--server";

@@ -7,7 +7,7 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 
-/** Sends the headers of a stream at its start, as the contract of Subscribe requires. */
+/** Sends the headers of a stream at its start, as the Subscribe contract requires. */
 final class HeadersAtOnce implements ServerInterceptor {
   @Override
   public <Q, A> ServerCall.Listener<Q> interceptCall(

@@ -13,7 +13,7 @@ final class LocalClusterTest {
   @TempDir Path directory;
 
   @Test
-  void rejectsANodeDirectoryWithFilesOfOthers() throws IOException {
+  void rejectsANodeDirectoryWithUnrelatedFiles() throws IOException {
     Files.createDirectories(directory.resolve("n1/photos"));
     LocalNode node = new LocalCluster(directory).nodes().get(0);
 

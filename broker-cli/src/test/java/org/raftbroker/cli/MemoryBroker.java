@@ -108,20 +108,17 @@ final class MemoryBroker implements AutoCloseable {
     return store;
   }
 
-  /** Returns the number of calls that arrived, including refused ones. */
+  /** Returns the number of calls that arrived, including rejected ones. */
   int calls() {
     return calls.get();
   }
 
-  /** Refuses the next unary calls with NO_QUORUM. */
+  /** Rejects the next unary calls with NO_QUORUM. */
   void refuseNext(int count) {
     refusals.set(count);
   }
 
-  /**
-   * Breaks the publish stream after this many answered messages. The next message is stored, but
-   * not answered.
-   */
+  /** Breaks the publish stream after this many acknowledged messages. The next message is stored, but not acknowledged. */
   void breakPublishStreamAfter(int answers) {
     answersUntilBreak.set(answers);
   }
@@ -136,10 +133,7 @@ final class MemoryBroker implements AutoCloseable {
     cluster = joined;
   }
 
-  /**
-   * Loses the answer to the next change of the cluster. The change happens, followed by {@code
-   * meanwhile}.
-   */
+  /** Drops the response to the next cluster change. The change is applied, followed by {@code meanwhile}. */
   void loseNextChange(Runnable meanwhile) {
     untilAnswerIsLost = meanwhile;
   }
@@ -330,7 +324,7 @@ final class MemoryBroker implements AutoCloseable {
       for (PublishRequest message : frame.getMessagesList()) {
         PublishResult result = result(message);
         if (answersUntilBreak.getAndDecrement() <= 0) {
-          // Stored, but its publisher gets no answer: idempotency keys exist for this case.
+          // Stored, but its publisher gets no response: idempotency keys exist for this case.
           answersUntilBreak.set(Integer.MAX_VALUE);
           ended = true;
           break;

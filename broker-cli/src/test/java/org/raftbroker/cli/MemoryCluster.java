@@ -19,12 +19,12 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.Replica.Role;
 import org.raftbroker.proto.admin.ShardPlacement;
 
-/** A cluster map, and replicas that follow it step by step, when a test says so. Any thread. */
+/** A cluster map, and replicas that follow it step by step under the test's control. Thread-safe. */
 final class MemoryCluster {
   static final int REPLICAS = 3;
   static final long COMMITTED = 100;
 
-  /** Entries that a learning replica has not applied yet. */
+  /** Entries that a learner has not applied yet. */
   static final long BEHIND = 42;
 
   private final SortedMap<String, String> addressById = new TreeMap<>();
@@ -43,7 +43,7 @@ final class MemoryCluster {
     node.partOf(this, id);
   }
 
-  /** Adds a shard with voting replicas; the first leads. */
+  /** Adds a shard with voting replicas; the first replica is the leader. */
   synchronized void place(String... ids) {
     placements.add(new ArrayList<>(List.of(ids)));
     SortedMap<String, Role> roles = new TreeMap<>();
@@ -63,7 +63,7 @@ final class MemoryCluster {
     configured.add(id);
   }
 
-  /** Cuts off a node, so that it does not learn of later changes. */
+  /** Isolates a node, so that it does not learn of later changes. */
   synchronized void cutOff(String id) {
     oldMapById.put(id, describe(id));
   }

@@ -12,7 +12,7 @@ import org.raftbroker.proto.MessageResponse;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.SubjectSettings;
 
-/** The subjects that several {@link MemoryBroker}s share, like replicas. Any thread. */
+/** The subjects that several {@link MemoryBroker}s share, like replicas. Thread-safe. */
 final class MemoryStore {
   private final NavigableMap<String, Log> logs = new TreeMap<>();
   private final MemorySubjects subjects = new MemorySubjects(this);
@@ -35,7 +35,7 @@ final class MemoryStore {
     long archivedId;
   }
 
-  /** Returns the operations for operators. */
+  /** Returns the admin operations. */
   MemorySubjects subjects() {
     return subjects;
   }
@@ -114,7 +114,7 @@ final class MemoryStore {
   }
 
   /**
-   * Delivers all messages from an id on, then calls {@code atHead} with the head, and then delivers
+   * Delivers all messages from an ID on, then calls {@code atHead} with the head, and then delivers
    * new messages.
    */
   synchronized void subscribe(
@@ -138,7 +138,7 @@ final class MemoryStore {
     return log(subject).head;
   }
 
-  /** Returns the first id that was published at or after a time. */
+  /** Returns the first ID that was published at or after a time. */
   synchronized long firstIdFrom(String subject, long millis) {
     return log(subject).messages.values().stream()
         .filter(message -> message.getPublishedAtMillis() >= millis)

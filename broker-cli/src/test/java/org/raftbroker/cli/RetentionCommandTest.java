@@ -28,7 +28,7 @@ class RetentionCommandTest {
   }
 
   @Test
-  void aPolicyThatRemovesNothingIsSetWithoutAQuestion() {
+  void policyThatRemovesNothingNeedsNoConfirmation() {
     Ctl run = Ctl.run(words("set jobs.> --max-age 7d --remove-settled --forget-after 1d"));
 
     assertThat(run.exitCode()).isZero();
@@ -58,7 +58,7 @@ class RetentionCommandTest {
   }
 
   @Test
-  void aDryRunChangesNothingAndSaysIfItIsPartial() {
+  void dryRunChangesNothingAndReportsPartialResults() {
     broker.dryRun =
         SetRetentionResponse.newBuilder()
             .setSubjects(9)
@@ -80,7 +80,7 @@ class RetentionCommandTest {
   }
 
   @Test
-  void deleteAsksOnlyIfAnotherPolicyMayTakeOver() {
+  void deletePromptsOnlyIfAnotherPolicyMayApply() {
     Stream.of("jobs.audit", "mail.>", "jobs.>")
         .forEach(
             each -> broker.policies.add(RetentionPolicy.newBuilder().setSubjects(each).build()));

@@ -14,13 +14,13 @@ class SecondsConverterTest {
 
   @ParameterizedTest
   @CsvSource({"0, 0", "0s, 0", "2000ms, 2", "90m, 5400", "7d, 604800", "24855d, 2147472000"})
-  void readsWholeSeconds(String text, int seconds) {
+  void parsesWholeSeconds(String text, int seconds) {
     assertThat(converter.convert(text)).isEqualTo(seconds);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "10", "00", "1w", "-1s", "1.5h"})
-  void refusesWhatIsNoDuration(String text) {
+  void rejectsInvalidDuration(String text) {
     assertThatThrownBy(() -> converter.convert(text))
         .isInstanceOf(TypeConversionException.class)
         .hasMessage("'" + text + "' is not a duration such as 500ms, 30s, 5m, 12h or 7d");
@@ -28,14 +28,14 @@ class SecondsConverterTest {
 
   @ParameterizedTest
   @CsvSource({"500ms, 1s", "1500ms, 2s"})
-  void refusesFractionsOfASecond(String text, String instead) {
+  void rejectsFractionsOfASecond(String text, String instead) {
     assertThatThrownBy(() -> converter.convert(text))
         .isInstanceOf(TypeConversionException.class)
         .hasMessage("'" + text + "' is not a whole number of seconds; write " + instead);
   }
 
   @Test
-  void refusesWhatDoesNotFit() {
+  void rejectsOutOfRangeDuration() {
     assertThatThrownBy(() -> converter.convert("24856d"))
         .isInstanceOf(TypeConversionException.class)
         .hasMessage(

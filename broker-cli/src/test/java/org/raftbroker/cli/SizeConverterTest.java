@@ -12,14 +12,14 @@ class SizeConverterTest {
   private final SizeConverter converter = new SizeConverter();
 
   @Test
-  void readsWhatNodesRead() {
+  void acceptsTheNodeConfigurationSyntax() {
     assertThat(converter.convert("64KiB")).isEqualTo(65_536);
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {"", "MiB", "64kb", "64K", "64kib", "1.5MiB", "-1", "64  KiB", "8388608TiB"})
-  void refusesWhatIsNoSize(String text) {
+  void rejectsInvalidSize(String text) {
     assertThatThrownBy(() -> converter.convert(text))
         .isInstanceOf(TypeConversionException.class)
         .hasMessage(

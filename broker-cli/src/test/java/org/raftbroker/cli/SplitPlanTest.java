@@ -24,12 +24,12 @@ class SplitPlanTest {
   private final NodeDescription.Builder n2 = node("n2", Replica.Role.FOLLOWER);
 
   @Test
-  void aHealthyClusterIsDoubled() {
+  void doublesTheShardsOfAHealthyCluster() {
     assertThat(SplitPlan.of(view(), null).shards()).isEqualTo(2);
   }
 
   @Test
-  void everyObstacleIsNamed() {
+  void reportsEveryFailedPrecondition() {
     n1.setSpareDiskBytes(GIB);
     n2.getReplicasBuilder(0).setProblem("the disk hangs");
 
@@ -57,7 +57,7 @@ class SplitPlanTest {
   }
 
   @Test
-  void theNextDoublingWaitsForTheLastOne() {
+  void nextSplitWaitsForThePreviousSplit() {
     map.setTargetShards(2).addShards(ShardPlacement.newBuilder().setShard(1).addReplicas("n1"));
     n1.getReplicasBuilder(0).setPruning(true);
 
@@ -68,7 +68,7 @@ class SplitPlanTest {
   }
 
   @Test
-  void theReportShowsASplitThatWaits() {
+  void reportShowsAPendingSplit() {
     assertThat(ClusterReport.text(view(), List.of())).noneMatch(line -> line.startsWith("split"));
 
     map.setTargetShards(2);

@@ -47,7 +47,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void createTakesEverySettingAndPrintsTheDescription() {
+  void createAcceptsEverySettingAndPrintsTheDescription() {
     Ctl run =
         ctl(
             "subjects",
@@ -95,7 +95,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void createWithoutSettingsHasNone() {
+  void createWithoutOptionsLeavesSettingsUnset() {
     assertThat(ctl("subjects", "create", "orders").lines())
         .containsSubsequence(
             "default expiration: never",
@@ -107,7 +107,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void createOfAKnownSubjectIsRefused() {
+  void createRejectsAnExistingSubject() {
     publish("orders", 1);
 
     Ctl run = ctl("subjects", "create", "orders");
@@ -118,7 +118,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void createGoesToTheNextServerOnlyIfItWasNotSent() {
+  void createFailsOverOnlyIfTheRequestWasNotSent() {
     broker.refuseNext(1);
 
     Ctl refused = both("subjects", "create", "orders");
@@ -141,7 +141,7 @@ class SubjectsCommandTest {
         "--max-body, 2GiB, --max-body 2GiB is above 2147483647 bytes; write a smaller size",
         "--max-messages, many, 'many' is not a whole number"
       })
-  void wrongSettingIsWrongUsage(String option, String value, String message) {
+  void invalidSettingIsAUsageError(String option, String value, String message) {
     Ctl run = ctl("subjects", "create", "orders", option, value);
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -150,7 +150,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void describePrintsWhatIsKnown() {
+  void describePrintsSubjectDetails() {
     publish("orders", 5);
     purge("orders", 1);
     store.subjects().archive("orders", 3);
@@ -184,7 +184,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void describeNamesTheFirstMatchingPolicyAndTheGroupThatKeepsMessages() {
+  void describeShowsTheFirstMatchingPolicyAndTheGroupRetainingMessages() {
     publish("jobs.1", 5);
     ctl("retention", "set", "jobs.*.old", "--max-age", "1d");
     ctl("retention", "set", "jobs.>", "--remove-settled");
@@ -212,7 +212,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void updateChangesOnlyWhatIsNamed() {
+  void updateChangesOnlyTheGivenSettings() {
     create("orders", SubjectSettings.newBuilder().setMaxAgeSeconds(60).setMaxMessages(7));
 
     Ctl run = ctl("subjects", "update", "orders", "--max-age", "2m");
@@ -224,7 +224,7 @@ class SubjectsCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"0", "0s", "0d"})
-  void updateTakesALimitAwayWithZero(String zero) {
+  void updateWithZeroRemovesALimit(String zero) {
     create("orders", SubjectSettings.newBuilder().setMaxAgeSeconds(60).setMaxBytes(1 << 20));
 
     ctl("subjects", "update", "orders", "--max-age", zero, "--max-bytes", "0");
@@ -233,7 +233,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void updateWithoutASettingIsWrongUsage() {
+  void updateWithoutASettingIsAUsageError() {
     Ctl run = ctl("subjects", "update", "orders");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);
@@ -242,7 +242,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void updateIsTriedAgainWhileThereIsNoQuorum() {
+  void updateIsRetriedWhileThereIsNoQuorum() {
     publish("orders", 1);
     broker.refuseNext(3);
 
@@ -286,14 +286,14 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void listOfNothingIsTheHeader() {
+  void emptyListPrintsOnlyTheHeader() {
     assertThat(ctl("subjects", "list").out())
         .isEqualTo("SUBJECT  SHARD  MESSAGES  FIRST  LAST  ARCHIVED  SETTINGS\n");
     assertThat(ctl("subjects", "list", "--output", "json").out()).isEmpty();
   }
 
   @Test
-  void listGoesThroughAllPages() {
+  void listFetchesAllPages() {
     List<String> names = publishOnMany(2500);
 
     List<String> lines = ctl("subjects", "list").lines();
@@ -315,7 +315,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void listOfAPrefixGoesOnBehindEmptyPages() {
+  void listWithPrefixContinuesPastEmptyPages() {
     publishOnMany(2500);
     publish("zoo", 1);
     publish("zoo.animals", 1);
@@ -331,7 +331,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void laterPagesOfAListKeepInLine() {
+  void listAlignsColumnsAcrossPages() {
     publishOnMany(1000);
     publish("z", 1);
 
@@ -344,7 +344,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void listStopsAskingWhenNobodyReads() throws IOException {
+  void listStopsFetchingWhenOutputIsClosed() throws IOException {
     publishOnMany(2500);
     Pipe pipe = Pipe.open();
     pipe.source().close();
@@ -381,7 +381,7 @@ class SubjectsCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"0", "-1"})
-  void purgeUpToNoIdDoesNotRemoveAll(String upTo) {
+  void purgeWithInvalidIdDoesNotRemoveAllMessages(String upTo) {
     publish("orders", 3);
 
     Ctl run = ctl("subjects", "purge", "orders", "--up-to", upTo, "--yes");
@@ -392,7 +392,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void purgeIsTriedAgainOnlyWithAnId() {
+  void purgeIsRetriedOnlyWithAnId() {
     publish("orders", 3);
     broker.refuseNext(1);
 
@@ -420,7 +420,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void deleteWithAPrefixRemovesAllItsSubjectsAndNoOther() {
+  void deleteWithPrefixRemovesOnlyMatchingSubjects() {
     publish("orders", 1);
     for (int i = 0; i < 450; i++) {
       publish("orders." + i, 1);
@@ -435,7 +435,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void deleteRefusesAnUnclearOrUnconfirmedPrefix() {
+  void deleteRejectsAnAmbiguousOrUnconfirmedPrefix() {
     assertThat(ctl("subjects", "delete", "--prefix", "", "--yes").err()).contains("is empty");
     assertThat(ctl("subjects", "delete", "a", "--prefix", "b", "--yes").err()).contains("either");
     assertThat(ctl("subjects", "delete", "--prefix", "b").err()).contains("add --yes");
@@ -443,7 +443,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void deleteIsNotTriedAgain() {
+  void deleteIsNotRetried() {
     publish("orders", 3);
     broker.refuseNext(1);
 
@@ -454,7 +454,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void whatCannotBeUndoneIsConfirmedWithTheName() {
+  void irreversibleCommandsRequireTypingTheName() {
     publish("orders", 3);
 
     Ctl purge = atTerminal("orders\n", "subjects", "purge", "orders", "--up-to", "1");
@@ -480,7 +480,7 @@ class SubjectsCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "\n", "y\n", "yes\n", "order\n", "ORDERS\n"})
-  void anythingButTheNameRemovesNothing(String typed) {
+  void wrongConfirmationRemovesNothing(String typed) {
     publish("orders", 3);
 
     for (String command : List.of("purge", "delete")) {
@@ -496,7 +496,7 @@ class SubjectsCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"purge", "delete"})
-  void withoutATerminalYesIsNeeded(String command) {
+  void requiresYesFlagWithoutATerminal(String command) {
     publish("orders", 3);
 
     Ctl run = Ctl.withInput("orders\n", server(broker.address(), "subjects", command, "orders"));
@@ -508,7 +508,7 @@ class SubjectsCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"purge", "delete"})
-  void withYesNobodyIsAsked(String command) {
+  void yesFlagSkipsThePrompt(String command) {
     publish("orders", 3);
 
     Ctl run = atTerminal("", "subjects", command, "orders", "--yes");
@@ -520,7 +520,7 @@ class SubjectsCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"purge", "delete"})
-  void nobodyIsAskedAboutAnUnknownSubject(String command) {
+  void doesNotPromptForAnUnknownSubject(String command) {
     Ctl run = atTerminal("ordres\n", "subjects", command, "ordres");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.NOT_FOUND);
@@ -528,7 +528,7 @@ class SubjectsCommandTest {
   }
 
   @Test
-  void subjectsAloneIsWrongUsage() {
+  void missingSubcommandIsAUsageError() {
     Ctl run = Ctl.run("subjects");
 
     assertThat(run.exitCode()).isEqualTo(ExitCode.USAGE);

@@ -56,7 +56,7 @@ class TlsTest {
   }
 
   @Test
-  void everyWayOfReadingAndWritingGoesThroughIt() {
+  void allReadAndWriteCommandsWorkOverTls() {
     assertThat(ctl("publish", "orders", "one").out()).isEqualTo("1\n");
     assertThat(Ctl.withInput("two\nthree\n", trusting("publish", "orders", "-")).out())
         .isEqualTo("2\n3\n");
@@ -68,7 +68,7 @@ class TlsTest {
   }
 
   @Test
-  void benchGoesThroughIt() {
+  void benchWorksOverTls() {
     Ctl run =
         ctl(
             "bench",
@@ -84,7 +84,7 @@ class TlsTest {
   }
 
   @Test
-  void optionsMayComeBehindTheCommand() {
+  void optionsMayFollowTheCommand() {
     store.publish(
         PublishRequest.newBuilder()
             .setSubject("orders")
@@ -109,7 +109,7 @@ class TlsTest {
   }
 
   @Test
-  void serverOfAnotherAuthorityIsNotTrusted() throws Exception {
+  void rejectsServerSignedByAnotherCa() throws Exception {
     Path other = write("other.crt", authority("CN=another").getCertificatePEM());
 
     Ctl run =
@@ -124,7 +124,7 @@ class TlsTest {
   }
 
   @Test
-  void filesThatCannotBeUsedAreNamed() throws IOException {
+  void reportsUnusableCredentialFiles() throws IOException {
     Path text = write("text", "no certificate");
     String absent = file("absent");
 

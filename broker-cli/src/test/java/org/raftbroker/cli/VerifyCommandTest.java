@@ -62,7 +62,7 @@ class VerifyCommandTest {
   }
 
   @Test
-  void expiredMessagesAreNoGap() {
+  void expiredMessagesAreNotAGap() {
     publish(6);
     store.expire("orders", 1);
     store.expire("orders", 3);
@@ -75,7 +75,7 @@ class VerifyCommandTest {
   }
 
   @Test
-  void removedMessagesAreNoGap() {
+  void removedMessagesAreNotAGap() {
     publish(6);
     store
         .subjects()
@@ -90,7 +90,7 @@ class VerifyCommandTest {
   }
 
   @Test
-  void lostMessageIsFound() {
+  void detectsLostMessage() {
     publish(4);
     store.lose("orders", 3);
 
@@ -102,7 +102,7 @@ class VerifyCommandTest {
   }
 
   @Test
-  void alteredBodyIsFound() {
+  void detectsAlteredBody() {
     publish(4);
     store.replace(
         "orders",
@@ -119,7 +119,7 @@ class VerifyCommandTest {
   }
 
   @Test
-  void nodesThatDifferAreFound() throws Exception {
+  void detectsDivergedNodes() throws Exception {
     publish(1);
     MemoryStore forked = new MemoryStore();
     forked.publish(PublishRequest.newBuilder().setSubject("orders").build());
