@@ -15,9 +15,7 @@ import java.util.stream.Collectors;
 final class CassandraFiles {
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
 
-  /**
-   * The JDK internals that Cassandra 5.0 needs on Java 17, copied from its jvm17-server.options.
-   */
+  /** The JDK internals that Cassandra 5.0 needs on Java 17, copied from its jvm17-server.options. */
   private static final List<String> EXPORTS =
       List.of(
           "java.base/jdk.internal.misc",
@@ -69,7 +67,7 @@ final class CassandraFiles {
     return settings.directory().resolve("cassandra.log");
   }
 
-  /** Writes all files, and returns the one with Java's arguments. */
+  /** Writes all files, and returns the JVM argument file. */
   Path write(Path libraries) throws IOException {
     Files.createDirectories(settings.directory());
     Path yaml = settings.directory().resolve("cassandra.yaml");
@@ -97,7 +95,7 @@ final class CassandraFiles {
     all.add("-Dcassandra.storagedir=" + settings.directory().resolve("data"));
     all.add("-Dlogback.configurationFile=" + logback);
     if (ring.size() > 1) {
-      // Several nodes share the CPUs: these options halve the CPU time of a start.
+      // Several nodes share the CPUs: these options halve the CPU time at startup.
       all.add("-XX:TieredStopAtLevel=1");
       all.add("-XX:+UseSerialGC");
     }
@@ -152,8 +150,7 @@ final class CassandraFiles {
         "commitlog_sync_period: 200ms",
         "commitlog_segment_size: 16MiB",
         "commitlog_total_space: 256MiB",
-        // A quarter of the heap for rows that are not in a file yet. More of it would make fewer,
-        // larger files.
+        // Use a quarter of the heap for memtables. More would produce fewer, larger SSTables.
         "memtable_heap_space: " + heap / 4 + "MiB",
         "memtable:",
         "  configurations:",
@@ -176,7 +173,7 @@ final class CassandraFiles {
     return ring.stream().map(port -> "127.0.0.1:" + port).collect(Collectors.joining(","));
   }
 
-  /** Spaces the nodes of a cluster evenly. A single node chooses its own token. */
+  /** Spaces the nodes evenly around the token ring. A single node chooses its own token. */
   private String initialToken() {
     long spacing = Long.divideUnsigned(-1L, ring.size());
     long token = Long.MIN_VALUE + 1 + spacing * ring.indexOf(settings.storagePort());

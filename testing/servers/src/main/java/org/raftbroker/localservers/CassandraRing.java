@@ -10,8 +10,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * A Cassandra cluster of {@link LocalCassandra} nodes in one datacenter, numbered from 0. One
- * thread at a time. Closing it kills the nodes.
+ * A Cassandra cluster of {@link LocalCassandra} nodes in one datacenter, numbered from 0. Not thread-safe. Closing it kills the nodes.
  */
 public final class CassandraRing implements AutoCloseable {
   private static final Duration GOSSIP_LIMIT = Duration.ofMinutes(2);
@@ -26,7 +25,7 @@ public final class CassandraRing implements AutoCloseable {
     this.storagePorts = settings.stream().map(CassandraSettings::storagePort).toList();
   }
 
-  /** Starts all nodes at once, and waits until each serves clients and sees all others. */
+  /** Starts all nodes in parallel, and waits until each serves clients and sees all others. */
   public static CassandraRing start(Path directory, int size)
       throws IOException, InterruptedException {
     CassandraRing ring =

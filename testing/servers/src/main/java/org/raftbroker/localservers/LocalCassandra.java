@@ -18,25 +18,22 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/**
- * One node of Apache Cassandra 5.0 in its own process, reachable from this machine only. It runs on
- * the caller's Java, which must be Java 17: Cassandra 5.0 does not support newer versions.
- *
- * <p>Any thread. If the caller does not close the server, it is killed when the caller's JVM ends.
+/**  One node of Apache Cassandra 5.0 in its own process, reachable from this machine only. It runs on the caller's Java, which must be Java 17: Cassandra 5.0 does not support newer versions. 
+ * <p>Thread-safe. If the caller does not close the server, it is killed when the caller's JVM exits.
  */
 public final class LocalCassandra implements AutoCloseable {
   /**
-   * A cold start takes 15 s with two free processors, and several times as long on a busy machine.
+   * A cold start takes 15 s with two free CPUs, and several times as long on a busy machine.
    */
   private static final Duration START_LIMIT = Duration.ofMinutes(4);
 
-  /** Before it stops, it writes its memory to files. */
+  /** Cassandra flushes its memtables before it stops. */
   private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
 
   private static final Duration POLL = Duration.ofMillis(200);
   private static final int SHOWN_LINES = 30;
 
-  /** A request of version 4 of the native protocol, which every Cassandra since 2.2 answers. */
+  /** A native protocol v4 request, which every Cassandra version since 2.2 supports. */
   private static final byte[] OPTIONS_REQUEST = {4, 0, 0, 0, 5, 0, 0, 0, 0};
 
   private static final int SUPPORTED_RESPONSE = 6;
@@ -53,12 +50,9 @@ public final class LocalCassandra implements AutoCloseable {
     this.killAtExit = new Thread(process::destroyForcibly, "kill-cassandra-" + process.pid());
   }
 
-  /**
-   * Starts a server and waits until it answers.
-   *
-   * @throws IllegalStateException if its libraries are missing, a port is in use, or it does not
-   *     start; the message has the end of its log
-   */
+  /**  Starts a server and waits until it responds.
+ * @throws IllegalStateException if its libraries are missing, a port is in use, or it does not start; the message contains the tail of its log
+ */
   public static LocalCassandra start(CassandraSettings settings) {
     LocalCassandra server = launch(settings, List.of(settings.storagePort()));
     server.awaitAnswer();
@@ -104,7 +98,7 @@ public final class LocalCassandra implements AutoCloseable {
     return process.pid();
   }
 
-  /** Returns the file with everything it has printed since its first start in this directory. */
+  /** Returns the log file, which contains all output since the first start in this directory. */
   public Path log() {
     return log;
   }
@@ -130,12 +124,12 @@ public final class LocalCassandra implements AutoCloseable {
     leave();
   }
 
-  /** Lets the server run on after the end of this JVM. */
+  /** Detaches the server, so that it keeps running after this JVM exits. */
   private void leave() {
     try {
       Runtime.getRuntime().removeShutdownHook(killAtExit);
     } catch (IllegalStateException e) {
-      // This JVM is ending, and the hook is running or has run.
+      // This JVM is shutting down, and the hook is running or has run.
     }
   }
 
@@ -238,7 +232,7 @@ public final class LocalCassandra implements AutoCloseable {
    * Runs a server from a script; {@code --help} explains how.
    *
    * <p>Exits with code 0 if the server runs detached, 143 after SIGTERM, as usual with Java, 1 if
-   * the server did not start or ended unexpectedly, and 2 if an argument is wrong.
+   * the server did not start or ended unexpectedly, and 2 if an argument is invalid.
    */
   public static void main(String[] arguments) {
     System.exit(run(arguments, System.out, System.err));

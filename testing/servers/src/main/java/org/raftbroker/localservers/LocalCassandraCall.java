@@ -24,11 +24,9 @@ record LocalCassandraCall(CassandraSettings settings, boolean detach, boolean he
         --detach            exit when Cassandra answers, and leave it running; kill PID stops it
       """;
 
-  /**
-   * Reads a command line.
-   *
-   * @throws IllegalArgumentException if an argument is wrong; the message says what
-   */
+  /**  Parses a command line.
+ * @throws IllegalArgumentException if an argument is invalid
+ */
   static LocalCassandraCall parse(String[] arguments) {
     Path directory = Path.of("");
     int cqlPort = CassandraSettings.CQL_PORT;
@@ -77,7 +75,7 @@ record LocalCassandraCall(CassandraSettings settings, boolean detach, boolean he
         return number;
       }
     } catch (NumberFormatException e) {
-      // refused below, with the allowed range
+      // rejected below, with the allowed range
     }
     throw new IllegalArgumentException(
         arguments[index - 1] + " must be a number from 1 to " + max + ", not \"" + text + "\"");

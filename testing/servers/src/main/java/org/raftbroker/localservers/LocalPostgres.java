@@ -17,14 +17,14 @@ import java.util.regex.Pattern;
 /**
  * A real PostgreSQL server as a process on this machine. It uses one directory, requires passwords
  * and listens on 127.0.0.1 only, not on a unix socket, whose path would have to be short. The
- * server keeps running after this JVM has ended, unless it is closed. A later JVM finds it by its
+ * server keeps running after this JVM has exited, unless it is closed. A later JVM finds it by its
  * directory.
  *
- * <p>{@link PostgresBinaries} finds the programs: first those from Maven, then the system's. If the
+ * <p>{@link PostgresBinaries} finds the binaries, preferring Maven's to the system's. If the
  * user is root, {@link OrdinaryUser} runs them. The directory then contains:
  *
  * <pre>
- * postgresql-*   the programs, if they come from Maven
+ * postgresql-*   the binaries, if they come from Maven
  * data           the server's data; complete as soon as it has this name
  * postgres.log   the server's log
  * </pre>
@@ -91,15 +91,11 @@ public final class LocalPostgres implements AutoCloseable {
     return start(directory, port, Account.DEFAULT);
   }
 
-  /**
-   * Starts a server, and returns when it accepts connections. Initialises the directory if it is
-   * empty or missing; otherwise the server keeps its data.
-   *
-   * @param port 0 for any free port
-   * @param account created if it does not exist; gets this password in any case
-   * @throws IOException if the server does not start, with the reason and the end of its log; also
-   *     if a server is already running in this directory
-   */
+  /**  Starts a server, and returns when it accepts connections. Initialises the directory if it is empty or missing; otherwise the server keeps its data.
+ * @param port 0 for any free port
+ * @param account created if it does not exist; its password is always reset
+ * @throws IOException if the server does not start, with the reason and the tail of its log; also if a server is already running in this directory
+ */
   public static LocalPostgres start(Path directory, int port, Account account) throws IOException {
     return start(directory, port, account, "");
   }
@@ -141,14 +137,14 @@ public final class LocalPostgres implements AutoCloseable {
     }
   }
 
-  /** Takes the lock of the directory, until the channel is closed. */
+  /** Locks the directory until the channel is closed. */
   private static void lock(FileChannel channel, Path home) throws IOException {
     try {
       if (channel.tryLock() != null) {
         return;
       }
     } catch (OverlappingFileLockException e) {
-      // this JVM holds the lock: refused in the same way
+      // this JVM holds the lock: rejected in the same way
     }
     throw new IOException("another process is starting a server in " + home + "; try later");
   }
@@ -361,16 +357,13 @@ public final class LocalPostgres implements AutoCloseable {
 
   /** Kills the server and its child processes, like a crash. */
   public void kill() throws IOException {
-    // The children first: only their parent knows them.
+    // Kill the children first, because they can only be found through their parent.
     process.descendants().forEach(ProcessHandle::destroyForcibly);
     process.destroyForcibly();
     awaitEnd();
   }
 
-  /**
-   * Waits for the end of the process. Java's own wait would take a second longer, because the
-   * process is not a child of this JVM.
-   */
+  /** Waits for the process to exit. Java's own wait would take a second longer, because the process is not a child of this JVM. */
   private void awaitEnd() throws IOException {
     long start = System.nanoTime();
     while (process.isAlive()) {
@@ -407,8 +400,7 @@ public final class LocalPostgres implements AutoCloseable {
   /**
    * Runs a command for scripts. {@code --dir D --port P} starts a server that keeps running, prints
    * {@code ready pid=... url=...} and exits with 0; it prints the same if the server is already
-   * running. {@code --dir D --stop} stops it. Exits with 1 if that fails, and with 2 if an argument
-   * is wrong.
+   * running. {@code --dir D --stop} stops it. Exits with 1 if that fails, and with 2 if an argument is invalid.
    */
   public static void main(String[] arguments) {
     System.exit(LocalPostgresCommand.run(List.of(arguments), System.out, System.err));

@@ -9,17 +9,13 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Consecutive loopback ports that belong to one user until they are closed, even while its servers
- * are down. The first port of the block stays bound and reserves the others, so that two programs
- * on one machine never share a block. A program that crashes releases its block.
- */
+/** Consecutive loopback ports that are reserved for one owner until the block is closed, even while its servers are down. The first port of the block stays bound and reserves the others, so that two programs on one machine never share a block. A program that crashes releases its block. */
 public final class PortBlock implements AutoCloseable {
-  /** Ports in a block, without the bound one. */
+  /** The number of ports in a block, excluding the port that stays bound. */
   static final int SIZE = 39;
 
-  // Below the range that Linux uses for outgoing connections: the ports of a killed server must
-  // still be free when it restarts.
+  // Below Linux's ephemeral port range: the ports of a killed server must still be free when it
+  // restarts.
   private static final int FIRST = 20_000;
   private static final int BLOCKS = 300;
 
@@ -32,7 +28,7 @@ public final class PortBlock implements AutoCloseable {
     this.guard = guard;
   }
 
-  /** Returns a port that this program keeps for the caller until it ends. */
+  /** Returns a port that stays reserved for the caller until this process exits. */
   public static synchronized int onePort() {
     if (shared == null || given == SIZE) {
       shared = reserve();

@@ -26,9 +26,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.jspecify.annotations.Nullable;
 import org.tukaani.xz.XZInputStream;
 
-/**
- * The programs of a PostgreSQL server.
- *
+/**  The binaries of a PostgreSQL server.
  * @param directory contains {@code postgres}, {@code initdb} and {@code pg_ctl}
  * @param majorVersion such as 18; a data directory only works with one major version
  */
@@ -48,12 +46,9 @@ record PostgresBinaries(Path directory, int majorVersion) {
 
   private record Place(String parent, String step) {}
 
-  /**
-   * Returns the bundled server, unpacked below {@code unpackTo}, because it has the same version
-   * everywhere. If no bundle fits this processor or libc, returns a server of the system.
-   *
-   * @throws IOException if there is neither, or the bundle cannot be unpacked
-   */
+  /**  Returns the bundled server, unpacked below {@code unpackTo}, because it has the same version everywhere. If no bundle fits this CPU or libc, returns a server installed on the system.
+ * @throws IOException if there is neither, or the bundle cannot be unpacked
+ */
   static PostgresBinaries find(Path unpackTo, OrdinaryUser user) throws IOException {
     Optional<PostgresBinaries> bundled = bundled(unpackTo, user);
     Optional<PostgresBinaries> found = bundled.isPresent() ? bundled : system(user);
@@ -125,7 +120,7 @@ record PostgresBinaries(Path directory, int majorVersion) {
     List<String> command = List.of(directory.resolve("postgres").toString(), "--version");
     ShellCommand.Answer answer = ShellCommand.run(user.command(command), "", LIMIT);
     Matcher version = VERSION.matcher(answer.output());
-    // A server for another libc exists and is executable, but does not run.
+    // A binary built for another libc exists and is executable, but does not run.
     return answer.status() == 0 && version.find()
         ? Optional.of(new PostgresBinaries(directory, Integer.parseInt(version.group(1))))
         : Optional.empty();

@@ -9,15 +9,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Runs short programs of the operating system until they end. */
+/** Runs short-lived external commands to completion. */
 final class ShellCommand {
   private ShellCommand() {}
 
-  /**
-   * The result of a program.
-   *
-   * @param output standard output and standard error, mixed as they were written
-   */
+  /**  The result of a program.
+ * @param output standard output and standard error, interleaved as they were written
+ */
   record Answer(int status, String output) {}
 
   /**

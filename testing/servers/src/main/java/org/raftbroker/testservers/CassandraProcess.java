@@ -3,7 +3,7 @@ package org.raftbroker.testservers;
 import org.raftbroker.localservers.CassandraSettings;
 import org.raftbroker.localservers.LocalCassandra;
 
-/** A Cassandra as a process on this machine. */
+/** A Cassandra server in a local process. */
 final class CassandraProcess implements TestServer {
   private final CassandraSettings settings;
   private LocalCassandra server;

@@ -7,7 +7,7 @@ import java.util.Optional;
 import org.raftbroker.localservers.LocalPostgres;
 import org.raftbroker.localservers.LocalPostgres.Account;
 
-/** A PostgreSQL as a process on this machine. */
+/** A PostgreSQL server in a local process. */
 final class PostgresProcess implements TestServer {
   private final Path directory;
   // Also read by the shutdown hook that kills the server with this JVM.

@@ -15,7 +15,7 @@ record ProcessTree(long pid) {
 
   private void signal(String signal) {
     ProcessHandle root = ProcessHandle.of(pid).orElseThrow();
-    // The parent first, so that it starts no more children.
+    // Signal the parent first, so that it starts no more children.
     send(signal, root);
     root.descendants().forEach(process -> send(signal, process));
   }

@@ -11,10 +11,7 @@ import org.testcontainers.containers.wait.strategy.WaitStrategy;
 import org.testcontainers.images.builder.Transferable;
 import org.testcontainers.utility.DockerImageName;
 
-/**
- * A server in a container. This class chooses its port on this machine; Docker would choose another
- * one at each start.
- */
+/** A server in a container. This class chooses the host port, because Docker would choose a different port at each start. */
 final class ServerContainer implements TestServer {
   static final String CASSANDRA_IMAGE = "docker.io/library/cassandra:5.0";
   static final String POSTGRES_IMAGE = "docker.io/library/postgres:18";
@@ -45,7 +42,7 @@ final class ServerContainer implements TestServer {
     return start(
         POSTGRES_IMAGE,
         POSTGRES_PORT,
-        // Over TCP: during the script below, the server listens on a unix socket only.
+        // Check over TCP: during the script below, the server listens on a unix socket only.
         "pg_isready --host=127.0.0.1 --username=postgres",
         container ->
             container
@@ -62,7 +59,7 @@ final class ServerContainer implements TestServer {
     return cassandra(
         "cqlsh --username cassandra --password cassandra",
         container ->
-            // The image has no variable for that.
+            // The image has no environment variable for enabling authentication.
             container.withCommand(
                 "sh",
                 "-c",

@@ -1,7 +1,4 @@
-/**
- * The Cassandra and the PostgreSQL that tests use: processes on this machine, or containers. Knows
- * nothing of the broker.
- */
+/** Cassandra and PostgreSQL servers for tests, as local processes or containers. Does not depend on the broker. */
 @NullMarked
 package org.raftbroker.testservers;
 

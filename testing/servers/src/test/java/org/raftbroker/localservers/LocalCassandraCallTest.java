@@ -37,7 +37,7 @@ final class LocalCassandraCallTest {
     "--dir d --heap-mib 64, at least 256",
     "--dir d --port 1, unknown option \"--port\"",
   })
-  void aWrongCallIsRefusedWithWhatIsWrong(String call, String message) {
+  void rejectsInvalidArgumentsWithTheReason(String call, String message) {
     assertThatThrownBy(() -> parse(call))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(message);

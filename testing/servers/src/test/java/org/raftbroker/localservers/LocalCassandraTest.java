@@ -16,13 +16,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Checks failures only. The tests that use a Cassandra show that it runs. */
+/** Tests only failures. Successful startup is covered by the tests that use Cassandra. */
 @Tag("integration")
 final class LocalCassandraTest {
   @TempDir Path directory;
 
   @Test
-  void portThatIsTakenIsNamed() throws IOException {
+  void reportsPortInUse() throws IOException {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       CassandraSettings settings =
           new CassandraSettings(directory, taken.getLocalPort(), 7000, 0, 256, false);
@@ -34,7 +34,7 @@ final class LocalCassandraTest {
   }
 
   @Test
-  void serverThatEndsAtItsStartIsReportedWithTheEndOfItsLog() throws IOException {
+  void startupFailureIncludesTheLogTail() throws IOException {
     Files.writeString(directory.resolve("data"), "where its directory should be");
 
     assertThatThrownBy(() -> LocalCassandra.start(CassandraSettings.onFreePorts(directory)))
@@ -44,7 +44,7 @@ final class LocalCassandraTest {
   }
 
   @Test
-  void wrongCallEndsWithTwoAndSaysHowItIsUsed() {
+  void invalidArgumentsPrintUsageAndExitWithCodeTwo() {
     ByteArrayOutputStream err = new ByteArrayOutputStream();
 
     int status =

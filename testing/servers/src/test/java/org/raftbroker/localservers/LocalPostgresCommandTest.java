@@ -25,7 +25,7 @@ final class LocalPostgresCommandTest {
           --dir d --port 1 --user Robert        | "Robert" must be 1 to 63 of a-z
           --dir d --port 1 --database a-b       | "a-b" must be 1 to 63 of a-z
           """)
-  void wrongArgumentsAreNamedWithTheUsage(String arguments, String message) {
+  void reportsInvalidArgumentsWithUsage(String arguments, String message) {
     var said = new ByteArrayOutputStream();
 
     int status =

@@ -41,7 +41,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void takesTheRightPasswordOnly() throws Exception {
+  void acceptsOnlyTheCorrectPassword() throws Exception {
     LocalPostgres server = LocalPostgres.start(directory, 0);
 
     assertThat(query(server, "raftbroker", "raftbroker", "SELECT current_database()"))
@@ -55,7 +55,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void goesOnWithItsDataAfterAStopAndAfterACrash() throws Exception {
+  void keepsDataAcrossStopAndCrash() throws Exception {
     LocalPostgres first = LocalPostgres.start(directory, 0);
     execute(first, "CREATE TABLE kept (n int)");
     execute(first, "INSERT INTO kept VALUES (1)");
@@ -71,7 +71,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void secondStartInTheSameDirectoryIsRefused() throws Exception {
+  void secondStartInTheSameDirectoryIsRejected() throws Exception {
     LocalPostgres server = LocalPostgres.start(directory, 0);
 
     assertThatThrownBy(() -> LocalPostgres.start(directory, 0))
@@ -81,7 +81,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void portInUseIsSaidByTheServersLog() throws Exception {
+  void portInUseErrorIncludesTheServerLog() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       int port = taken.getLocalPort();
 
@@ -93,7 +93,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void dataOfAnotherVersionIsLeftAlone() throws Exception {
+  void doesNotModifyDataOfAnotherVersion() throws Exception {
     LocalPostgres.start(directory, 0).close();
     Files.writeString(directory.resolve("data/PG_VERSION"), "9\n");
 
@@ -103,7 +103,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void systemsServerServesWhereThereIsNoBundle() throws Exception {
+  void fallsBackToTheSystemServerWithoutABundle() throws Exception {
     var system = PostgresBinaries.system(OrdinaryUser.find());
     assumeTrue(system.isPresent(), "this machine has no server of its own");
 
@@ -111,7 +111,7 @@ final class LocalPostgresTest {
   }
 
   @Test
-  void launcherLeavesTheServerBehindAndStopsItByItsDirectory() throws Exception {
+  void launcherDetachesTheServerAndStopsItByDirectory() throws Exception {
     String started = launch("--dir", directory.toString(), "--port", "0");
     LocalPostgres server = LocalPostgres.running(directory, Account.DEFAULT).orElseThrow();
     assertThat(started.strip())

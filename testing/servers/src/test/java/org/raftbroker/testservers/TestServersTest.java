@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 final class TestServersTest {
   @Test
-  void serversAreLocalUnlessContainersAreAskedFor() {
+  void serversAreLocalUnlessContainersAreRequested() {
     assertThat(TestServers.inContainers(null)).isFalse();
     assertThat(TestServers.inContainers("")).isFalse();
     assertThat(TestServers.inContainers("local")).isFalse();
@@ -23,7 +23,7 @@ final class TestServersTest {
 
   /** The compose file's versions are also compared with those of the local servers. */
   @Test
-  void containersAreThoseOfTheComposeFile() throws IOException {
+  void containerImagesMatchTheComposeFile() throws IOException {
     assertThat(Files.readAllLines(Path.of("../../docker/compose.yaml")))
         .contains("    image: " + ServerContainer.CASSANDRA_IMAGE)
         .contains("    image: " + ServerContainer.POSTGRES_IMAGE);

@@ -37,10 +37,7 @@ import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.storage.Changes;
 import org.raftbroker.storage.GroupChanges;
 
-/**
- * Judges what leaders send and what clients see against the promises of docs/guides/groups.md. It
- * learns messages and dead letters from the log, but never reads the engine's cursors.
- */
+/** Checks what leaders send and what clients see against the guarantees of docs/guides/groups.md. It learns messages and dead letters from the log, but never reads the engine's cursors. */
 final class Checker {
   private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -60,11 +57,11 @@ final class Checker {
   private final Map<Job, StoredMessage> resent = new LinkedHashMap<>();
   private final Map<Integer, String> leaders = new HashMap<>();
   private final Map<Object, Holder> holders = new HashMap<>();
-  // By group and subject: the ids of the dead letters.
+  // The dead letter IDs, by group and subject.
   private final Map<List<String>, Set<Long>> deadLetters = new HashMap<>();
-  // By group and shard, while it is paused.
+  // The active pauses, by group and shard.
   private final Map<List<Object>, Pause> pauses = new HashMap<>();
-  // By process and subject.
+  // Keyed by process and subject.
   private final Map<List<Object>, NavigableMap<Long, Long>> idsByCall = new HashMap<>();
   private long latestMillis;
   private boolean clocksWereWrong;
@@ -79,19 +76,19 @@ final class Checker {
   private static final class History {
     int starts;
 
-    /** How often a handler has failed, or has started as the only one of its worker. */
+    /** How often a handler has failed, or has started as its worker's only running handler. */
     int evidence;
 
-    /** A handler has finished it, or it is a dead letter. */
+    /** Whether a handler has finished the job, or the job is a dead letter. */
     boolean finished;
 
-    /** A worker was told that it is settled. */
+    /** Whether the settlement was confirmed to a worker. */
     boolean confirmed;
 
     int confirmedFailures;
     boolean wasResent;
 
-    /** A handler has asked for its dead letter. */
+    /** Whether a handler has asked to dead-letter the job. */
     boolean givenUp;
 
     int attempt;
@@ -103,7 +100,7 @@ final class Checker {
     final boolean isDurable;
     long untilNanos;
 
-    /** A replaced leader may grant anything, as long as no worker still listens to it. */
+    /** A deposed leader may grant anything, as long as no worker still listens to it. */
     @Nullable Violation violation;
 
     Grant(long leaseMillis, boolean isDurable, long nowNanos) {
@@ -140,9 +137,7 @@ final class Checker {
     clocksWereWrong |= millis != world.millis();
   }
 
-  /**
-   * Records an entry of a store with these subjects; what it does to foreign ones means nothing.
-   */
+  /** Records a committed entry for a store with the given hash range. Changes to foreign subjects are ignored. */
   void committed(int shard, HashRange range, Changes changes) {
     world.trace("shard", shard, "commits", changes.logIndex());
     for (StoredMessage message : changes.messages()) {
@@ -198,13 +193,13 @@ final class Checker {
     resent.put(job, message);
     History before = history(job);
     History again = new History();
-    // The answers to the attempts before may still be on their way.
+    // The responses to earlier attempts may still be in flight.
     again.wasResent = before.finished;
     again.evidence = before.evidence;
     histories.put(job, again);
   }
 
-  /** Checks that only an operator or their age removes messages that a group still needs. */
+  /** Checks that messages which a group still needs are removed only by an operator or because of their age. */
   private void keptFrom(Subject subject, long firstId) {
     long before = Objects.requireNonNullElse(firstIds.put(subject.name(), firstId), 0L);
     for (StoredMessage removed :
@@ -349,9 +344,7 @@ final class Checker {
     }
   }
 
-  /**
-   * Allows the grants of one moment: a leader that stood still may serve before it sees the commit.
-   */
+  /** Checks that a paused group gets no grants. Tolerates the grants of a single instant, because a leader that was suspended may serve before it sees the commit. */
   private void checkNotPaused(String group, int shard) {
     Pause pause = pauses.get(List.of(group, shard));
     if (pause != null && world.nanos() - pause.sinceNanos > MOMENT_NANOS) {
@@ -376,7 +369,7 @@ final class Checker {
         id);
   }
 
-  /** Checks the id of the {@code call}-th publish that a process has handed to its shards. */
+  /** Checks the ID of the {@code call}-th publish that a process has handed to its shards. */
   void answered(SimulatedProcess process, long call, Subject subject, long id) {
     NavigableMap<Long, Long> ids =
         idsByCall.computeIfAbsent(List.of(process, subject), absent -> new TreeMap<>());
@@ -415,9 +408,7 @@ final class Checker {
         other == null ? "" : other.worker);
   }
 
-  /**
-   * The log has a durable lease only as a time of the cluster, and only while its message exists.
-   */
+  /** The log records a durable lease only in cluster time, and only while its message exists. */
   private boolean isValid(Grant grant, Lease lease) {
     return grant.untilNanos > world.nanos()
         && !(grant.isDurable && (clocksWereWrong || isGone(lease.getSubject(), lease.getId())));
@@ -437,7 +428,7 @@ final class Checker {
                 : holder);
   }
 
-  /** Returns what only one worker may hold. */
+  /** Returns the key of the resource that only one worker may hold at a time. */
   private Object exclusive(String group, Lease lease) {
     return settings(group).getUnordered()
         ? new Job(group, lease)
@@ -448,7 +439,7 @@ final class Checker {
     history(new Job(group, lease)).starts++;
   }
 
-  /** Returns how often a handler has begun a message. */
+  /** Returns how often a handler has started processing a message. */
   int starts(String group, String subject, long id) {
     return history(new Job(group, subject, id)).starts;
   }
@@ -520,7 +511,7 @@ final class Checker {
     return of(subject).isEmpty() ? 0 : of(subject).lastKey();
   }
 
-  /** Returns whether a subject has a message after this id that cannot have been removed. */
+  /** Returns whether a subject has a message after this ID that cannot have been removed. */
   boolean hasMessageAfter(String subject, long id) {
     return !of(subject).tailMap(id + 1).values().stream().allMatch(this::isUnreadable);
   }

@@ -28,10 +28,7 @@ import org.raftbroker.raft.Shard;
 import org.raftbroker.retention.RetentionPolicy;
 import org.raftbroker.storage.Outcome;
 
-/**
- * The programs around a cluster: a publisher, an operator, workers under a supervisor, and
- * subscribers.
- */
+/** The simulated clients: a publisher, an operator, workers under a supervisor, and subscribers. */
 final class Clients {
   /** The subjects of the retention policy, if the seed has one. */
   static final String CLEANED = "a.";
@@ -97,7 +94,7 @@ final class Clients {
     }
   }
 
-  /** Starts the programs. They publish and have faults until {@link #endFaults}. */
+  /** Starts the clients. They publish and inject faults until {@link #endFaults}. */
   void start() {
     for (int i = 0; i < groups.size() + 2; i++) {
       workers.add(newWorker(i));
@@ -182,7 +179,7 @@ final class Clients {
         delay.toMillis());
   }
 
-  /** Publishes once: after a failure, the messages may or may not exist. */
+  /** Publishes without retrying: after a failure, the messages may or may not exist. */
   private void publish(List<NewMessage> messages) {
     for (NewMessage message : messages) {
       var unused =
@@ -224,7 +221,7 @@ final class Clients {
     }
   }
 
-  /** Restarts the workers that have ended, a second or two later. */
+  /** Restarts the workers that have exited, a second or two later. */
   private void supervise() {
     for (int number = 0; number < workers.size(); number++) {
       SimulatedWorker worker = workers.get(number);
@@ -280,7 +277,7 @@ final class Clients {
                 engine.groups.update(group, GroupSettings.newBuilder().setPaused(paused).build()));
   }
 
-  /** Lets the subjects continue that dead letters have stopped. */
+  /** Removes dead letters, to unblock the subjects that they have stopped. */
   private void removeDeadLetters(String name) {
     var unused =
         cluster.call(
@@ -310,7 +307,7 @@ final class Clients {
                                             }))));
   }
 
-  /** Stops publishing. Handlers now fail only for poison. */
+  /** Stops publishing. Handlers now fail only for poison messages. */
   void endFaults() {
     hasFaults = false;
   }
@@ -327,7 +324,7 @@ final class Clients {
         .forEach(this::replace);
   }
 
-  /** Publishes a message whose body begins with {@code kind}, and returns its id. */
+  /** Publishes a message whose body begins with {@code kind}, and returns its ID. */
   long publishOne(String name, String kind, Duration delay) {
     NewMessage message = message(name, kind, 0, delay);
     return await(engine -> engine.shards.of(message.subject()).publish(List.of(message))).id(0);
@@ -337,7 +334,7 @@ final class Clients {
     workers.forEach(SimulatedWorker::kill);
   }
 
-  /** Returns what workers and subscribers have not finished, and the groups that report work. */
+  /** Returns the unfinished work of workers and subscribers, and the groups that report a backlog. */
   List<String> unfinished() {
     List<String> unfinished = new ArrayList<>(cluster.checker.unfinished());
     subscribers.forEach(
@@ -361,7 +358,7 @@ final class Clients {
         worker -> (world.chance(0.5) ? (Runnable) worker::kill : (Runnable) worker::leave).run());
   }
 
-  /** Runs a request that a cluster without faults must answer. */
+  /** Runs a request that must succeed in a cluster without faults. */
   <T> T await(Function<Engine, CompletableFuture<T>> request) {
     CompletableFuture<T> response = cluster.call(operator, request);
     world.runUntil(ofSeconds(10), response::isDone);

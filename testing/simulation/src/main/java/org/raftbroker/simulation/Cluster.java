@@ -27,13 +27,13 @@ final class Cluster implements AutoCloseable {
   /** Null with embedded storage. */
   final @Nullable SimulatedTier tier;
 
-  /** As in the cluster map. */
+  /** The target shard count, as in the cluster map. */
   int targetShards;
 
   /** Runs when a split is first applied. */
   Runnable onSplit = () -> {};
 
-  /** Whether readers can lose their place in the journal. */
+  /** Whether readers can lose their position in the journal. */
   final boolean hasShortJournal;
 
   private final Queue<SimulatedRaft> unborn = new ArrayDeque<>();

@@ -48,9 +48,9 @@ import org.raftbroker.raft.command.Submission;
 import org.raftbroker.storage.Outcome;
 import org.raftbroker.time.Scheduler;
 
-/** The real parts of one process of a node, connected as {@code BrokerNode} connects them. */
+/** The real components of one node process, wired as in {@code BrokerNode}. */
 final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewhere, CommitObserver {
-  /** So little that every group gets the smallest limits, which a thousand subjects exceed. */
+  /** Small enough that every group gets the smallest limits, which a thousand subjects exceed. */
   private static final long GROUP_HEAP_BYTES = 64 * 1024;
 
   private static final long LEADERLESS_MILLIS = 5_000;
@@ -98,7 +98,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
               SimulatedRaft.Replica replica = node.replicas.get(number);
               return new ReplicatedShard(number, replica, replica.reader(), replica, shared);
             });
-    // A replica that is missing here is about to be made, and then feeds the subject.
+    // A missing local replica is about to be created, and will then feed the subject.
     Feeds feeds = (shard, subject, fromId, receiver) -> () -> {};
     delivery =
         new CursorDelivery(
@@ -129,7 +129,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
     process.main.every(ofSeconds(1), ofSeconds(1), this::split);
   }
 
-  /** Splits even while replicas are down or behind, as if that had happened a moment later. */
+  /** Splits even while replicas are down or behind, which simulates a failure just after the split starts. */
   private void split() {
     if (cluster.world.chance(0.5)) {
       shards.extendTo(cluster.shards()); // the cluster map has arrived
@@ -149,7 +149,7 @@ final class Engine implements Peers, RemoteDispatchers, PatternDelivery.Elsewher
     }
   }
 
-  /** Returns the parts whose memory is checked. */
+  /** Returns the components whose memory is checked. */
   List<Object> parts() {
     return List.of(shards, delivery, matches, patterns, dispatchers, groups, sweepers);
   }

@@ -5,10 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * What goes wrong. Each simulation uses a random half of the kinds, so that no kind hides another
- * (Groce et al., Swarm Testing, 2012).
- */
+/** Injects faults. Each simulation uses a random half of the fault kinds, so that no kind hides another (Groce et al., Swarm Testing, 2012). */
 final class Faults {
   /** Every fault ends within this time. */
   static final int LONGEST_MILLIS = 9_000;
@@ -49,12 +46,13 @@ final class Faults {
     }
   }
 
-  /** Doubles the shards, with publishes and a fault around each step of each split. */
+  /** Doubles the shard count, with publishes and a fault around each step of each split. */
   private void split() {
     cluster.doubleShards();
     cluster.onSplit =
         () -> {
-          // The replicas make their copies, the new shard elects a leader, and both are pruned.
+          // The replicas clone their stores, the new shard elects a leader, and both shards are
+          // pruned.
           for (int stepMillis : new int[] {3, 1_500, 3_000}) {
             world.after(world.between(0, stepMillis), () -> clients.publishNow(4));
             world.after(world.between(0, stepMillis), () -> injectOne(0.5));
@@ -62,7 +60,7 @@ final class Faults {
         };
   }
 
-  /** Injects no more faults. A doubling continues. */
+  /** Stops injecting faults. A split in progress continues. */
   void end() {
     kinds.clear();
     cluster.onSplit = () -> {};
@@ -99,7 +97,7 @@ final class Faults {
     node.process().pause(duration);
   }
 
-  /** Separates a node from the other nodes, but not from its clients. */
+  /** Partitions a node from the other nodes, but not from its clients. */
   private void isolate() {
     String host = world.anyOf(Node.IDS);
     Duration duration = aWhile();
@@ -142,7 +140,7 @@ final class Faults {
     world.anyOf(cluster.logs).stall(duration);
   }
 
-  /** With publishes, because the old leader has not noticed yet. */
+  /** Transfers leadership during publishes, which reach the old leader before it notices the change. */
   private void transferLeadership() {
     world.anyOf(cluster.logs).transferLeadership();
     world.after(world.between(0, 20), () -> clients.publishNow(2));

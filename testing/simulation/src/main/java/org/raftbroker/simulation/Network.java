@@ -14,11 +14,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/**
- * TCP between hosts. Each direction of a link can be cut: its data then waits, and arrives late
- * unless the connection is reset. A connection delivers in order, and breaks when one of its
- * processes dies.
- */
+/** Simulates TCP between hosts. Each direction of a link can be cut: its data then waits, and arrives late unless the connection is reset. A connection delivers in order, and breaks when one of its processes dies. */
 final class Network {
   private static final Duration CALL_TIMEOUT = ofSeconds(4);
 
@@ -67,7 +63,7 @@ final class Network {
         });
   }
 
-  /** Breaks all connections of a host, with the data that is on its way. */
+  /** Resets all connections of a host, and drops the data in flight. */
   void reset(String host) {
     connections.stream()
         .filter(each -> each.client.host.equals(host) || each.server.host.equals(host))
@@ -85,7 +81,7 @@ final class Network {
     direction(from.host, to.host).send(() -> to.main.execute(task));
   }
 
-  /** Calls another process. After a failure, the call may or may not have happened. */
+  /** Calls another process. After a failure, the call may or may not have taken effect. */
   <T> CompletableFuture<T> call(
       SimulatedProcess from, SimulatedProcess to, Supplier<CompletableFuture<T>> call) {
     CompletableFuture<T> response = new CompletableFuture<>();
@@ -110,7 +106,7 @@ final class Network {
     return from.main.within(CALL_TIMEOUT, response);
   }
 
-  /** A stream in both directions. Each end learns of its end like of any other data. */
+  /** A bidirectional stream. A close reaches each end in the same way as data. */
   final class Connection {
     private final SimulatedProcess client;
     private final SimulatedProcess server;
@@ -148,7 +144,7 @@ final class Network {
       };
     }
 
-    /** Ends the connection, and drops what has not arrived. */
+    /** Closes the connection and drops the data in flight. */
     void close() {
       if (open) {
         open = false;

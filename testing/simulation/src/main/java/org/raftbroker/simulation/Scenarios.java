@@ -8,9 +8,9 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import org.raftbroker.message.Subject;
 
-/** The promises about time, which hold only in a cluster without faults. Uses the first group. */
+/** Checks the timing guarantees, which hold only in a cluster without faults. Uses the first group. */
 record Scenarios(Cluster cluster, Clients clients) {
-  /** Each attempt and each suspicion of a killer waits for its worker's session to end. */
+  /** For a message that kills its worker, each attempt and each redelivery as a suspect waits for the worker's session to expire. */
   private static final Duration KILLER = ofSeconds(200);
 
   void runAny() {
@@ -81,7 +81,7 @@ record Scenarios(Cluster cluster, Clients clients) {
     finishWithin(ofSeconds(2), "work is not finished after a planned election");
   }
 
-  /** The leader changes while messages are held, and while their settlements are on their way. */
+  /** The leader changes while messages are held, and while their settlements are in flight. */
   private void plannedElectionEndsNoLease() {
     long dueNanos = cluster.world.nanos() + ofSeconds(4).toNanos();
     List<String> subjects = IntStream.range(0, 12).mapToObj(i -> "busy." + i).toList();

@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
-/** The command {@code testing/simulate}. */
+/** Implements {@code testing/simulate}. */
 public final class Simulate {
   private static final String USAGE =
       """
@@ -52,7 +52,7 @@ public final class Simulate {
     return failures.isEmpty();
   }
 
-  /** Runs seeds on all processors, without their traces. */
+  /** Runs seeds on all CPUs, and discards their traces. */
   static Stream<Simulation.Result> run(long first, long last) {
     return LongStream.rangeClosed(first, last)
         .parallel()

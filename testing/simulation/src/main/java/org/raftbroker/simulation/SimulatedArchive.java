@@ -28,10 +28,7 @@ import org.raftbroker.storage.EvictedRange;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.MessageRange;
 
-/**
- * A model of Cassandra. It fails, answers clients late, loses writes that are not fsynced, and
- * stops returning rows until an operator has repaired it.
- */
+/** A model of Cassandra. It fails, responds late, loses writes that are not fsynced, and stops returning rows until an operator has repaired it. */
 final class SimulatedArchive implements Archive {
   private final World world;
   private final long fsyncNanos;
@@ -113,7 +110,7 @@ final class SimulatedArchive implements Archive {
     return rows.computeIfAbsent(subject.name(), name -> new TreeMap<>());
   }
 
-  /** Answers at once, for the archiver, which would block. */
+  /** Completes a request synchronously, because the archiver would otherwise block. */
   private <T extends @Nullable Object> CompletableFuture<T> now(Supplier<T> request) {
     return world.nanos() < downUntilNanos
         ? CompletableFuture.failedFuture(new ArchiveException("the archive is down"))

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.time.BackgroundTasks;
 import org.raftbroker.time.Scheduler;
 
-/** One life of a program on a host. It can stand still and die, with all its threads. */
+/** One incarnation of a process on a host. It can be paused or killed, together with all its threads. */
 final class SimulatedProcess {
   final String host;
   final Scheduler main = new Threads(1);
@@ -44,12 +44,12 @@ final class SimulatedProcess {
     pausedUntilNanos = Math.max(pausedUntilNanos, world.nanos() + duration.toNanos());
   }
 
-  /** Returns how many tasks and timers wait. */
+  /** Returns the number of pending tasks and timers. */
   int tasks() {
     return tasks;
   }
 
-  /** Different schedulers overtake each other at random, and so do the threads of one. */
+  /** Interleaves tasks randomly, both across schedulers and across the threads of one scheduler. */
   private final class Threads implements Scheduler {
     private final int count;
     private final Deque<Task> ready = new ArrayDeque<>();

@@ -40,11 +40,7 @@ import org.raftbroker.storage.StoreException;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 import org.raftbroker.time.Scheduler;
 
-/**
- * The log of one shard, with the promises of Raft but not its protocol: one leader in a term,
- * commits only with a majority, and a new leader has all committed entries. A replaced leader does
- * not know it at first, and some of its entries are committed without its knowledge.
- */
+/** The log of one shard, with the guarantees of Raft but not its protocol: one leader per term, commits only with a majority, and a new leader has all committed entries. A deposed leader does not notice immediately, and some of its entries are committed without its knowledge. */
 final class SimulatedRaft {
   private static final Duration HEARTBEAT = ofMillis(250);
   private static final long ELECTION_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -72,7 +68,7 @@ final class SimulatedRaft {
     this.shard = shard;
   }
 
-  /** Begins as the log of a split's new shard, which continues its parent's. */
+  /** Initializes this log for a shard created by a split, as a continuation of the parent's log. */
   private void continueFrom(SimulatedRaft parent, int index) {
     committed.addAll(parent.committed.subList(0, index));
     outcomes.addAll(Collections.nCopies(index, List.of()));
@@ -84,7 +80,7 @@ final class SimulatedRaft {
     stalledUntilNanos = Math.max(stalledUntilNanos, world.nanos() + duration.toNanos());
   }
 
-  /** Hands the leadership to another replica at once, if the leader reaches it. */
+  /** Transfers leadership to another replica immediately, if the leader can reach that replica. */
   void transferLeadership() {
     Replica next = world.anyOf(replicas);
     if (elected != null && elected.leads && elected.reaches(next)) {
@@ -92,10 +88,7 @@ final class SimulatedRaft {
     }
   }
 
-  /**
-   * One node's copy of the log. Its term and its store outlive a crash. It takes no part until it
-   * has a store.
-   */
+  /** One node's copy of the log. Its term and its store outlive a crash. It is inactive until it has a store. */
   final class Replica implements ReplicatedLog, ReplicatedShard.Replica {
     @Nullable RocksShardStore store;
 
@@ -107,7 +100,7 @@ final class SimulatedRaft {
     private long term;
     private boolean leads;
     private @Nullable String leaderId;
-    // When it last heard a leader; as the leader, a majority.
+    // When this replica last heard from a leader or, if it is the leader, from a majority.
     private long heardNanos;
     private long leaderlessSinceNanos;
 
@@ -117,9 +110,7 @@ final class SimulatedRaft {
       replicas.add(this);
     }
 
-    /**
-     * Returns a reader that refuses as a node's does: without a store, and for foreign subjects.
-     */
+    /** Returns a reader that, like a real node's reader, rejects reads without a store and reads of foreign subjects. */
     ShardReader reader() {
       InvocationHandler guard =
           (proxy, method, arguments) -> {
@@ -296,7 +287,7 @@ final class SimulatedRaft {
       }
     }
 
-    /** Does what a node does before its store has the entry of a split. */
+    /** Creates the child replica, as a real node does before it applies a split entry to its store. */
     private void makeChild(RocksShardStore parent, Entry entry, int number) {
       if (number == cluster.shards()) {
         cluster.splitOff().continueFrom(SimulatedRaft.this, (int) entry.logIndex());

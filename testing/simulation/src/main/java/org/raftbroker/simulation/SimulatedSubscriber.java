@@ -39,7 +39,7 @@ final class SimulatedSubscriber {
     new Call(cluster.anyEngine()).open(start);
   }
 
-  /** Returns the subjects of which it lacks messages. */
+  /** Returns the subjects on which this subscriber is missing messages. */
   List<String> behind() {
     return cluster.checker.subjects().stream()
         .filter(
@@ -53,7 +53,7 @@ final class SimulatedSubscriber {
     cluster.world.trace(process.host, "receives", message.subject(), message.id());
     String subject = message.subject().name();
     long lastId = lastIds.getOrDefault(subject, 0L);
-    // The contract allows this repeat for a position that has left the journal.
+    // The API allows this duplicate if the position is no longer in the journal.
     if (!(isPattern
         && cluster.hasShortJournal
         && message.id() <= lastId
@@ -67,7 +67,7 @@ final class SimulatedSubscriber {
             : new Start.FromId(message.id() + 1);
   }
 
-  /** One {@code Subscribe} call, with the node's end of it. */
+  /** One {@code Subscribe} call, including its server side. */
   private final class Call implements Outbound {
     private final Engine engine;
     private final Network.Connection connection;

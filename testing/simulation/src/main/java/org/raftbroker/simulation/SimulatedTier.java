@@ -32,11 +32,7 @@ import org.raftbroker.storage.Catalog.ArchivedShard;
 import org.raftbroker.storage.Incarnation;
 import org.raftbroker.storage.LostRange;
 
-/**
- * Runs the real archiver, resynchronizer and evictor of each shard against a {@link
- * SimulatedArchive}. The cluster starts with embedded storage, and enables the archive at a random
- * time. It is also their catalog, which accepts everything.
- */
+/** Runs the real archiver, resynchronizer and evictor of each shard against a {@link SimulatedArchive}. The cluster starts with embedded storage, and enables the archive at a random time. This class also acts as their catalog, which accepts everything. */
 final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
   final SimulatedArchive archive;
 
@@ -99,7 +95,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
       var unused = shard.propose(new RaiseLevel(FeatureLevel.ISOLATION));
     } else if (process.isRunning() && shard.servesHere()) {
       waitNanos = tier.step();
-      var unused = Thread.interrupted(); // by the death of the process
+      var unused = Thread.interrupted(); // set when the simulated process was killed
     }
     if (process.isAlive()) {
       world.after(
@@ -107,7 +103,7 @@ final class SimulatedTier implements Catalog, Ownership, ArchiveObserver {
     }
   }
 
-  /** Blocks by running the rest of the world, until the wait is over and the process runs. */
+  /** Simulates blocking by running other events until the wait is over and the process is running. */
   private final class NestedWait implements Waiter {
     private final SimulatedProcess process;
 

@@ -31,10 +31,7 @@ import org.raftbroker.proto.peer.DispatchedMessage;
 import org.raftbroker.proto.peer.SettleStatus;
 import org.raftbroker.time.Scheduler;
 
-/**
- * One process of a worker. It follows broker.proto as the client libraries do, and its handlers
- * fail, delay, hang and kill it.
- */
+/** A simulated worker process. It follows broker.proto as the client libraries do, and its handlers fail, delay, hang and kill the process. */
 final class SimulatedWorker {
   /** A message with this body prefix fails in every attempt. */
   static final String POISON = "poison";
@@ -55,7 +52,7 @@ final class SimulatedWorker {
   private final World world;
   private final Worker identity;
   private final BooleanSupplier hasFaults;
-  // Of the messages, so many take seconds.
+  // The fraction of messages that take several seconds to process.
   private final double slowShare;
   private final Map<Long, Batch> batches = new LinkedHashMap<>();
   private final Map<Lease, Settlement> unanswered = new LinkedHashMap<>();
@@ -66,13 +63,13 @@ final class SimulatedWorker {
   private long heardNanos;
   private long heldUntilNanos;
 
-  /** What the handlers have not finished of a batch. */
+  /** The unfinished part of a batch. */
   private static final class Batch {
     final Deque<DispatchedMessage> messages;
     final long renewalNanos;
     long renewedNanos;
     boolean mustReportStart;
-    // Set while a handler runs that stops when it is told to.
+    // Set while a cancellable handler is running.
     Scheduler.@Nullable Timer handler;
 
     Batch(DispatchedBatch batch, long nowNanos) {
@@ -122,7 +119,7 @@ final class SimulatedWorker {
     batches.values().forEach(this::letGo);
   }
 
-  /** Gives up its messages, ends its stream in order, and then its process. */
+  /** Releases the worker's messages, closes its stream gracefully, and exits. */
   void leave() {
     world.trace(identity.getName(), "leaves");
     batches.values().forEach(this::letGo);
@@ -295,7 +292,7 @@ final class SimulatedWorker {
             cluster.checker.lettingGo(identity.getGroup(), identity.getName(), message.getLease()));
   }
 
-  /** Sends a settlement on each stream until it has a result. */
+  /** Sends a settlement, and resends it on each new stream until a result arrives. */
   private void submit(Settlement settlement) {
     Lease lease = settlement.getLease();
     world.trace(identity.getName(), settlement.getAction(), lease.getSubject(), lease.getId());
@@ -310,11 +307,11 @@ final class SimulatedWorker {
     }
   }
 
-  /** One {@code Consume} call, with the node's end of it. */
+  /** One {@code Consume} call, including its server side. */
   private final class Call implements Relay.Client {
     final Network.Connection connection;
 
-    // The relay, once the node has found the group; requests wait for it in their order.
+    // Requests queued in order until the node has found the group and created the relay.
     private final Queue<Consumer<Relay>> requests = new ArrayDeque<>();
     private @Nullable Relay relay;
     private boolean ended;

@@ -12,23 +12,23 @@ import org.jspecify.annotations.Nullable;
 import org.raftbroker.message.Subject;
 import org.raftbroker.storage.rocksdb.RocksShardStore;
 
-/** One seed: a cluster starts, works under faults, recovers, finishes its work and becomes idle. */
+/** The simulation of one seed: a cluster starts, works under faults, recovers, finishes its work and becomes idle. */
 final class Simulation {
   private static final Duration FAULTS = ofSeconds(20);
 
-  /** After the last fault: a lease, a wrong clock, and all attempts of some poison. */
+  /** The time allowed after the last fault. Covers a lease, clock skew, and all attempts of a few poison messages. */
   private static final Duration PROGRESS = ofSeconds(90);
 
   /** A leader keeps a group without workers for a minute. */
   private static final Duration IDLE = ofSeconds(75);
 
-  /** Until the leaders no longer wait for the workers that the operator has restarted. */
+  /** The time until leaders stop waiting for the workers that the operator has restarted. */
   private static final Duration SESSIONS = ofSeconds(11);
 
-  /** For two groups, at a leader of two shards: each has about 150 idle ones and as many busy. */
+  /** The bound for two groups on a leader of two shards, each with about 150 idle subjects and as many busy subjects. */
   private static final int MAX_SUBJECTS = 600;
 
-  /** Of one kind, such as the timers that only shards other than the first have. */
+  /** The extra objects allowed per class, node and new shard, such as the timers that the first shard does not have. */
   private static final int SPLIT_OBJECTS = 3;
 
   /** Every fourth seed has an archive. */
@@ -37,7 +37,7 @@ final class Simulation {
   /**
    * The result of a seed.
    *
-   * @param failure null if every promise held
+   * @param failure null if every guarantee held
    */
   record Result(long seed, String digest, @Nullable Throwable failure) {}
 
@@ -112,7 +112,7 @@ final class Simulation {
     }
     faults.end();
     clients.endFaults();
-    // The longest fault, the requests that it has delayed, and an election.
+    // Wait out the longest fault, the requests that it has delayed, and an election.
     world.run(ofMillis(Faults.LONGEST_MILLIS).plusSeconds(10));
     world.trace("faults are over");
   }
@@ -160,7 +160,7 @@ final class Simulation {
   }
 
   private void checkNothingIsLeft(SortedMap<String, Integer> idle) {
-    // Each new shard needs what an idle one had, and its parent remembers it.
+    // Each new shard needs as much memory as an idle shard, and its parent keeps a record of it.
     int growth = cluster.shards() / cluster.first.count();
     int perSplits = SPLIT_OBJECTS * Node.IDS.size() * (cluster.shards() - cluster.first.count());
     memory()
@@ -175,10 +175,7 @@ final class Simulation {
                     idle.getOrDefault(what, 0)));
   }
 
-  /**
-   * Counts the objects and the timers of all nodes. Takes the least of a few moments, because idle
-   * nodes work, too.
-   */
+  /** Counts the objects and the timers of all nodes. Takes the minimum of several samples, because idle nodes also do background work. */
   private SortedMap<String, Integer> memory() {
     SortedMap<String, Integer> least = null;
     for (int moment = 0; moment < 3; moment++) {

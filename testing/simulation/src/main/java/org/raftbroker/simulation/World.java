@@ -15,12 +15,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
-/**
- * The time, the randomness and the trace of one simulation. Runs events in the order of their
- * times.
- */
+/** The time, the randomness and the trace of one simulation. Runs events in time order. */
 final class World {
-  /** The same in every run, because times reach the trace. */
+  /** The same in every run, because timestamps appear in the trace. */
   private static final long START_MILLIS = 1_800_000_000_000L;
 
   final Random random;
@@ -61,7 +58,7 @@ final class World {
     return START_MILLIS + TimeUnit.NANOSECONDS.toMillis(nanos);
   }
 
-  /** Runs a task at a time that is not past. Tasks of the same time run in call order. */
+  /** Schedules a task for a time that is not in the past. Tasks with the same time run in call order. */
   void at(long dueNanos, Runnable task) {
     events.add(new Event(dueNanos, sequence++, task));
   }
@@ -70,7 +67,7 @@ final class World {
     at(nanos + delay.toNanos(), task);
   }
 
-  /** Runs the events of this much time. */
+  /** Advances the simulation by the given duration. */
   void run(Duration duration) {
     long endNanos = nanos + duration.toNanos();
     while (!events.isEmpty() && events.element().nanos <= endNanos) {
@@ -90,7 +87,7 @@ final class World {
     }
   }
 
-  /** Runs events until a condition holds, and returns false if it does not within the bound. */
+  /** Runs events until a condition holds, and returns false if it does not within the timeout. */
   boolean runUntil(Duration bound, BooleanSupplier condition) {
     long endNanos = nanos + bound.toNanos();
     while (!condition.getAsBoolean()) {
@@ -116,7 +113,7 @@ final class World {
     return choices.get(random.nextInt(choices.size()));
   }
 
-  /** Adds a line to the trace. The text of each word must follow from the seed alone. */
+  /** Adds a line to the trace. The text of each word must depend on the seed alone. */
   void trace(Object... words) {
     StringBuilder line = new StringBuilder().append(TimeUnit.NANOSECONDS.toMicros(nanos) / 1e3);
     for (Object word : words) {

@@ -14,10 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/**
- * Changes one expression of the product's source, compiles it, and expects a seed to fail with the
- * right words.
- */
+/** Mutation tests: each changes one expression in the production code, compiles it, and expects a seed to fail with the right message. */
 @Tag("slow")
 final class PlantedBugsTest {
   private static final String DISPATCH =
@@ -121,7 +118,7 @@ final class PlantedBugsTest {
 
   @ParameterizedTest
   @EnumSource
-  void aSeedFinds(Bug bug, @TempDir Path directory)
+  void simulationDetectsPlantedBug(Bug bug, @TempDir Path directory)
       throws IOException, ReflectiveOperationException {
     compile(bug, directory);
 
@@ -156,10 +153,7 @@ final class PlantedBugsTest {
     assertThat(status).as("the compiler's exit code").isZero();
   }
 
-  /**
-   * Describes the first of a thousand seeds whose failure contains a pattern. A bug may break
-   * several rules, and any change of timing decides anew which one comes first.
-   */
+  /** Describes the first of a thousand seeds whose failure contains a pattern. A bug may break several rules, and any timing change can affect which violation occurs first. */
   public record FirstFailure(String pattern) implements Supplier<String> {
     @Override
     public String get() {
@@ -176,7 +170,7 @@ final class PlantedBugsTest {
     }
   }
 
-  /** Loads the product again, with the classes of a directory instead of the original ones. */
+  /** Reloads the production classes, replacing those that exist in the given directory. */
   private static final class BuggyClasses extends ClassLoader {
     private final Path directory;
 

@@ -12,7 +12,7 @@ final class SimulationTest {
   private static final int SEEDS = Integer.getInteger("simulation.seeds", 1_000);
 
   @Test
-  void aSeedGivesTheSameTraceAgainAndAnotherSeedAnother() {
+  void traceIsDeterminedByTheSeed() {
     List<String> digests = Simulate.run(1, 10).map(Simulation.Result::digest).toList();
 
     assertThat(Simulate.run(1, 10).map(Simulation.Result::digest)).isEqualTo(digests);
@@ -20,7 +20,7 @@ final class SimulationTest {
   }
 
   @Test
-  void noSeedBreaksAPromise() {
+  void noSeedViolatesAGuarantee() {
     assertThat(Simulate.failures(Simulate.run(1, SEEDS))).isEmpty();
   }
 }

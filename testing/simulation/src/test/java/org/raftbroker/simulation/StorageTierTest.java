@@ -27,7 +27,7 @@ import org.raftbroker.raft.command.Command.CreateSubject;
 import org.raftbroker.raft.command.Command.DeleteSubject;
 import org.raftbroker.storage.LostRange;
 
-/** Runs scripted faults of the archive on a simulated cluster with one shard. */
+/** Runs scripted archive faults on a simulated cluster with one shard. */
 final class StorageTierTest {
   private static final Subject ORDERS = new Subject("orders");
   private static final Subject INVOICES = new Subject("invoices");
@@ -78,9 +78,9 @@ final class StorageTierTest {
         .containsExactly(new LostRange(ORDERS, 2, 2), new LostRange(INVOICES, 1, 1));
   }
 
-  /** It used to look like an outage, which no health check reported and no operator could skip. */
+  /** A corrupt message used to look like an outage, which no health check reported and no operator could skip. */
   @Test
-  void aDamagedMessageIsLost() {
+  void corruptMessageIsReportedAsLost() {
     publishAndEvict(ORDERS);
 
     tier.archive.damage(ORDERS, 2);

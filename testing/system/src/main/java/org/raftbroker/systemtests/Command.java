@@ -5,11 +5,11 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** Runs a command of the operating system, which must succeed. */
+/** Runs an external command, which must succeed. */
 public final class Command {
   private Command() {}
 
-  /** Returns what the command has printed. */
+  /** Runs the command and returns its output. */
   public static String run(List<String> command) {
     try {
       Process process = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -20,11 +20,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/**
- * Measures RaftBroker and other brokers, and writes the medians to the documentation. The systems
- * take turns, so that other load on the machine affects all of them. The command {@code
- * testing/compare}.
- */
+/** Benchmarks RaftBroker and other brokers, and writes the medians to the documentation. The systems take turns, so that other load on the machine affects all of them. Implements {@code testing/compare}. */
 @Command(
     name = "testing/compare",
     showDefaultValues = true,
@@ -74,7 +70,7 @@ public final class Compare implements Callable<Integer> {
 
   /**
    * Exits with code 0 if all available systems were measured, 1 if a turn failed, and 2 if an
-   * option is wrong.
+   * option is invalid.
    */
   public static void main(String[] args) {
     System.exit(commandLine().execute(args));

@@ -26,11 +26,7 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/**
- * Fails every message of an unordered group once, as an outage behind its workers does. Meanwhile
- * it measures the time from a publish to its handler in another group. The baseline has the same
- * load with handlers that succeed, because any load delays others on a small machine.
- */
+/** Fails every message of an unordered group once, as an outage of a downstream service would. Meanwhile it measures the time from a publish to its handler in another group. The baseline has the same load with handlers that succeed, because any load delays others on a small machine. */
 final class FailingGroup {
   private static final ByteString BODY = ByteString.copyFromUtf8("x");
   private static final String REASON = "the database is down".repeat(13);
@@ -38,9 +34,7 @@ final class FailingGroup {
   private static final int MESSAGES_A_SECOND = 5_000;
   private static final int BASELINE_MESSAGES = 40 * MESSAGES_A_SECOND;
 
-  /**
-   * Nearly as many as may be unsettled in a subject, so that cursors become as large as they can.
-   */
+  /** Close to the limit of unsettled messages per subject, so that cursors become as large as possible. */
   private static final int MESSAGES_A_SUBJECT = 1_000;
 
   private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -60,9 +54,7 @@ final class FailingGroup {
     this.out = out;
   }
 
-  /**
-   * Returns whether all nodes survive, also a restart, and the other group's p99 at most doubles.
-   */
+  /** Returns whether all nodes survive the load and a restart, and the other group's p99 at most doubles. */
   boolean passes(int failures) throws InterruptedException, TimeoutException {
     create("other", GroupSettings.newBuilder());
     Worker other =
@@ -118,7 +110,7 @@ final class FailingGroup {
     clients.get(0).groups().create(group, settings.addSubjects(group + ".>").build()).join();
   }
 
-  /** Returns the other group's p99 in milliseconds, while a new group settles so many messages. */
+  /** Returns the other group's p99 in milliseconds, while a new group settles the given number of messages. */
   private double beside(String group, int messages, MessageHandler handler)
       throws InterruptedException, TimeoutException {
     create(group, GroupSettings.newBuilder().setUnordered(true));
@@ -161,7 +153,7 @@ final class FailingGroup {
     return p99;
   }
 
-  /** Publishes at an even rate, on all subjects in turn: each step then has a cursor of its own. */
+  /** Publishes at a constant rate, round-robin over all subjects, so that each step updates a different cursor. */
   private void publish(String group, int messages) {
     int subjects = (messages + MESSAGES_A_SUBJECT - 1) / MESSAGES_A_SUBJECT;
     long beginNanos = System.nanoTime();
@@ -179,7 +171,7 @@ final class FailingGroup {
     }
   }
 
-  /** Returns the sorted times from a publish to its handler, in milliseconds. */
+  /** Returns the sorted publish-to-handler latencies, in milliseconds. */
   private double[] probeWhile(BooleanSupplier lasts) throws InterruptedException, TimeoutException {
     List<Double> millis = new ArrayList<>();
     do {

@@ -18,7 +18,7 @@ public record LoopDisk(Path mount) {
     return mountAt(mount, mebibytes, "has_journal");
   }
 
-  /** Mounts a disk whose writes can be throttled; a journal's would escape a control group. */
+  /** Mounts a disk whose writes can be throttled. It has no journal, because journal writes would bypass the cgroup. */
   static LoopDisk mountWithoutJournalAt(Path mount, int mebibytes) {
     return mountAt(mount, mebibytes, "^has_journal");
   }
@@ -36,12 +36,12 @@ public record LoopDisk(Path mount) {
     return new LoopDisk(mount);
   }
 
-  /** Writes what waits in the page cache. */
+  /** Flushes the page cache. */
   void flush() {
     Command.run(List.of("sync", "--file-system", mount.toString()));
   }
 
-  /** Unmounts it lazily, because its node may end later. */
+  /** Unmounts the disk lazily, because its node may still be running. */
   public void unmount() {
     Command.run(List.of("umount", "--lazy", mount.toString()));
   }

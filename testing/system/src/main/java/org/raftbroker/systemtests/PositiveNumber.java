@@ -3,7 +3,7 @@ package org.raftbroker.systemtests;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Reads an option that must be at least 1. */
+/** Parses an option that must be at least 1. */
 public final class PositiveNumber implements ITypeConverter<Integer> {
   @Override
   public Integer convert(String value) {
@@ -13,7 +13,7 @@ public final class PositiveNumber implements ITypeConverter<Integer> {
         return number;
       }
     } catch (NumberFormatException e) {
-      // refused below, like 0
+      // rejected below, like 0
     }
     throw new TypeConversionException(
         "'" + value + "' is not a whole number from 1 to " + Integer.MAX_VALUE);

@@ -15,7 +15,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.disk.ForgetfulDisk;
 
-/** A cluster in which the power of each node can fail. Nodes are numbered from 1. One thread. */
+/** A cluster with simulated power failures per node. Nodes are numbered from 1. Not thread-safe. */
 public final class PoweredCluster implements AutoCloseable {
   private final Path directory;
   private final Path logs;
@@ -23,22 +23,18 @@ public final class PoweredCluster implements AutoCloseable {
   private final List<ForgetfulDisk> disks = new ArrayList<>();
   private final LocalCluster cluster;
 
-  /**
-   * Starts the nodes and waits until all are ready. Needs {@link ForgetfulDisk#prepare}.
-   *
-   * @param directory for configuration, and for the disks while they are mounted
-   * @param logs for the logs of nodes and disks, one file each
-   * @param random decides what power failures lose
-   */
+  /**  Starts the nodes and waits until all are ready. Needs {@link ForgetfulDisk#prepare}.
+ * @param directory for configuration, and for the disks while they are mounted
+ * @param logs for the logs of nodes and disks, one file each
+ * @param random determines which data is lost in a power failure
+ */
   PoweredCluster(ClusterSpec spec, Path directory, Path logs, Random random) {
     this(directory, logs, random, onDisk -> LocalCluster.start(spec, directory, logs, onDisk));
   }
 
-  /**
-   * Starts a cluster in the caller's own way.
-   *
-   * @param starter starts the nodes, and passes the place of each through the given operator
-   */
+  /**  Starts a cluster with a custom start function.
+ * @param starter starts the nodes, and passes each {@code NodePlace} through the given operator
+ */
   public PoweredCluster(
       Path directory,
       Path logs,
@@ -55,7 +51,7 @@ public final class PoweredCluster implements AutoCloseable {
     }
   }
 
-  /** Mounts the disk of the next node, and returns the node's place on that disk. */
+  /** Mounts a disk for the next node, and returns a {@code NodePlace} with its data on that disk. */
   public NodePlace onNewDisk(NodePlace place) {
     int n = disks.size() + 1;
     try {
@@ -94,7 +90,7 @@ public final class PoweredCluster implements AutoCloseable {
     disks.set(n - 1, mountNewDisk(n));
   }
 
-  /** Cuts the power of nodes at once, unless it is off, and restores it. The nodes stay down. */
+  /** Cuts the power to the given nodes simultaneously, if it is still on, and then restores it. The nodes stay down. */
   public void failPower(List<Integer> failing) {
     failing.forEach(n -> disk(n).cutPower());
     failing.forEach(n -> cluster.node(n).kill());

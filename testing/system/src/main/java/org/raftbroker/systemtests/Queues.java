@@ -41,7 +41,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Measures groups and patterns with the Java client and three nodes. The command {@code
+ * Measures groups and patterns with the Java client and three nodes. Implements {@code
  * testing/queues}.
  */
 @Command(
@@ -101,7 +101,7 @@ public final class Queues implements Callable<Integer> {
       String name, String unit, double target, boolean isFloor, Callable<Double> measure) {}
 
   /**
-   * Exits with code 0 if all medians reach their targets, 1 otherwise, and 2 if an option is wrong.
+   * Exits with code 0 if all medians reach their targets, 1 otherwise, and 2 if an option is invalid.
    */
   public static void main(String[] args) {
     System.exit(new CommandLine(new Queues()).execute(args));
@@ -109,8 +109,7 @@ public final class Queues implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
-    // Not in the directory for temporary files: that may be in memory, where an fsync costs
-    // nothing.
+    // Avoid the system temp directory, which may be in memory, where fsync is free.
     Path directory =
         Files.createTempDirectory(Path.of("testing", "system", "target"), "queues-")
             .toAbsolutePath();
@@ -283,7 +282,7 @@ public final class Queues implements Callable<Integer> {
     return value;
   }
 
-  /** Returns messages a second, from the creation of the group to the last confirmed settlement. */
+  /** Returns messages per second, from the creation of the group to the last confirmed settlement. */
   private double rate(String subjects, int batchSize, int messages) throws Exception {
     CountDownLatch unsettled = new CountDownLatch(messages);
     WorkerListener counter =
@@ -336,7 +335,7 @@ public final class Queues implements Callable<Integer> {
         });
   }
 
-  /** Returns the time from the creation of the group. */
+  /** Returns the time to the first delivery, measured from the creation of the group. */
   private double firstOfGroup() throws Exception {
     BlockingQueue<Long> arrivals = new LinkedBlockingQueue<>();
     long beginNanos = System.nanoTime();

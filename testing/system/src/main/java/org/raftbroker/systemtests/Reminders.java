@@ -22,7 +22,7 @@ import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Shows that a group's cost follows its pending work, not the subjects that it has ever had. */
+/** Shows that a group's cost depends on its pending work, not on the number of subjects that it has ever had. */
 record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
   private static final String GROUP = "reminders";
   private static final Duration BOUND = Duration.ofMinutes(5);
@@ -50,7 +50,7 @@ record Reminders(LocalCluster cluster, BrokerClient client, PrintStream out) {
     }
   }
 
-  /** A thousand become due in each second. */
+  /** Checks that reminders are delivered on time while a thousand become due per second. */
   private boolean areOnTime() throws InterruptedException {
     BlockingQueue<Long> arrivals = new LinkedBlockingQueue<>();
     List<Long> lateMillis = new ArrayList<>();

@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
 /**
  * Starts a cluster that grows to many nodes, with many subjects and many subscribers. Reports lost
  * or reordered messages, and unevenly spread replicas or leaders. Measures the resources that each
- * node uses. The command {@code testing/scale}.
+ * node uses. Implements {@code testing/scale}.
  */
 @Command(
     name = "testing/scale",
@@ -46,7 +46,7 @@ public final class Scale implements Callable<Integer> {
   private static final int MOST_NODES = 40;
   private static final int MOST_SHARDS = 64;
 
-  /** One in so many subscribers gets messages; the others must get none. */
+  /** Only every n-th subscriber gets messages; the others must get none. */
   private static final int SAMPLE = 10;
 
   private static final int SAMPLE_MESSAGES = 3;
@@ -110,10 +110,7 @@ public final class Scale implements Callable<Integer> {
   private final long startedAtNanos = System.nanoTime();
   private final List<String> findings = new ArrayList<>();
 
-  /**
-   * Exits with code 0 if all is well, 1 if something was lost, reordered or unbalanced, and 2 if an
-   * option is wrong.
-   */
+  /** Exits with code 0 on success, 1 if something was lost, reordered or unbalanced, and 2 if an option is invalid. */
   public static void main(String[] args) {
     System.exit(new CommandLine(new Scale()).execute(args));
   }
@@ -142,11 +139,9 @@ public final class Scale implements Callable<Integer> {
     return 1;
   }
 
-  /**
-   * Runs and reports.
-   *
-   * @return what was lost, reordered or unbalanced, one line each
-   */
+  /**  Runs the test and prints a report.
+ * @return one line per loss, reordering or imbalance
+ */
   List<String> run(Path directory, Path logs) throws InterruptedException {
     ClusterSpec planned =
         new ClusterSpec(nodes, shards, "placement:\n  maxMoves: " + maxMoves + "\n");
@@ -183,7 +178,7 @@ public final class Scale implements Callable<Integer> {
       audience.check(new HashSet<>(sample), 1, SAMPLE_MESSAGES);
       say("%d messages to each of %,d subscribers".formatted(SAMPLE_MESSAGES, sample.size()));
       measure(cluster, "with subjects and subscribers");
-      // Check again, to find messages that came twice or to the wrong subscribers.
+      // Check again, to find messages that were delivered twice or to the wrong subscribers.
       findings.addAll(audience.check(new HashSet<>(sample), 1, SAMPLE_MESSAGES));
     }
   }

@@ -22,11 +22,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/**
- * Measures how the rate and the capacity of a cluster grow with its shards, at three nodes for each
- * shard. Every node gets a slow and small disk, so that one machine behaves like several small
- * ones. The command {@code testing/shards}.
- */
+/** Measures how the throughput and the capacity of a cluster grow with its shards, at three nodes per shard. Every node gets a slow and small disk, so that one machine behaves like several small machines. Implements {@code testing/shards}. */
 @Command(
     name = "testing/shards",
     showDefaultValues = true,
@@ -110,17 +106,17 @@ public final class ShardScaling implements Callable<Integer> {
 
   private final PrintStream out = System.out;
 
-  /** The counters of a node, or their growth. */
+  /** A node's counters, or the difference between two readings. */
   private record Work(long writtenBytes, long cpuMicros) {
     Work since(Work before) {
       return new Work(writtenBytes - before.writtenBytes, cpuMicros - before.cpuMicros);
     }
   }
 
-  /** What a cluster did while its rate was measured; {@code work} starts with node 1. */
+  /** A cluster's activity during the throughput measurement; {@code work} starts with node 1. */
   private record Interval(long messages, List<Work> work) {}
 
-  /** One measurement of a cluster; {@code cpuMicros} is for one message, at all nodes together. */
+  /** One measurement of a cluster; {@code cpuMicros} is per message, summed over all nodes. */
   private record Result(int shards, double perSecond, double cpuMicros, double acceptedMib) {}
 
   public static void main(String[] args) {
@@ -158,7 +154,8 @@ public final class ShardScaling implements Callable<Integer> {
       try (GrowingCluster cluster = GrowingCluster.found(spec, directory, directory)) {
         cluster.grow();
         Balance.await(cluster);
-        // Or the kernel might write the files of the start later, and they would count as load.
+        // Otherwise the kernel might write back the startup files later, and they would count as
+        // load.
         disks.forEach(LoopDisk::flush);
         result = measure(cluster);
       }
@@ -229,10 +226,7 @@ public final class ShardScaling implements Callable<Integer> {
     return work;
   }
 
-  /**
-   * Publishes until the cluster stays full, and returns the bytes of the acknowledged bodies. The
-   * first refusal is too early: a merge of files takes space, and returns it.
-   */
+  /** Publishes until the cluster stays full, and returns the bytes of the acknowledged bodies. Stopping at the first rejection would be too early, because compaction uses space temporarily. */
   private static long fill(GrowingCluster cluster) {
     long bytes = 0;
     long more;

@@ -23,10 +23,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/**
- * Measures a modest tenant's p99 while its neighbour keeps to its quota, and while the neighbour
- * sends ten times as much. The command {@code testing/tenants}.
- */
+/** Measures a well-behaved tenant's p99 while its neighbour stays within its quota, and while the neighbour sends ten times as much. Implements {@code testing/tenants}. */
 @Command(
     name = "testing/tenants",
     showDefaultValues = true,
@@ -38,7 +35,7 @@ public final class Tenants implements Callable<Integer> {
   private static final int GREEDY_RATE = 10 * QUOTA;
   private static final double MAX_RATIO = 2;
 
-  /** Until then, the JIT compilers of five processes use much of a small machine. */
+  /** During the warm-up, the JIT compilers of five processes use much of a small machine's CPU. */
   private static final int WARM_UP_TURNS = 15;
 
   private static final int WARM_UP_TURN_SECONDS = 5;
@@ -64,15 +61,14 @@ public final class Tenants implements Callable<Integer> {
 
   private final PrintStream out = System.out;
 
-  /** Exits with code 0 if the p99 at most doubles, 1 otherwise, and 2 if an option is wrong. */
+  /** Exits with code 0 if the p99 at most doubles, 1 otherwise, and 2 if an option is invalid. */
   public static void main(String[] args) {
     System.exit(new CommandLine(new Tenants()).execute(args));
   }
 
   @Override
   public Integer call() throws IOException {
-    // Not in the directory for temporary files: that may be in memory, where an fsync costs
-    // nothing.
+    // Avoid the system temp directory, which may be in memory, where fsync is free.
     Path directory =
         Files.createTempDirectory(Path.of("testing", "system", "target"), "tenants-")
             .toAbsolutePath();
@@ -107,7 +103,7 @@ public final class Tenants implements Callable<Integer> {
 
   private boolean measure(BrokerClient modest, GreedyTenant greedy) throws IOException {
     for (int i = 1; i <= WARM_UP_TURNS; i++) {
-      // The rate rises, because a client whose code is not compiled yet cannot send the full one.
+      // Ramp up, because a client cannot send at the full rate before JIT compilation.
       turn("warm-up", modest, greedy, Math.min(i * QUOTA, GREEDY_RATE), WARM_UP_TURN_SECONDS);
     }
     double[] calm = new double[pairs];
@@ -133,7 +129,7 @@ public final class Tenants implements Callable<Integer> {
     return passed;
   }
 
-  /** Returns the modest tenant's p99 in milliseconds. Throws if one of its publishes fails. */
+  /** Returns the well-behaved tenant's p99 in milliseconds. Throws if one of its publishes fails. */
   private double turn(
       String name, BrokerClient modest, GreedyTenant greedy, int greedyRate, int length)
       throws IOException {

@@ -31,7 +31,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/** Backups and disasters, with real nodes, the real brokerctl and a real S3 server. */
+/** Tests backup and disaster recovery, with real nodes, the real brokerctl and a real S3 server. */
 @Tag("system")
 @Tag("slow")
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
@@ -101,7 +101,7 @@ class BackupTest {
   }
 
   @Test
-  void aRestoreFromS3ToTheMomentBeforeAPurgeBringsTheMessagesBack() throws IOException {
+  void pointInTimeRestoreFromS3UndoesAPurge() throws IOException {
     Program.requireOrSkip("testing/install-tools", "weed");
     try (SeaweedFs s3 = new SeaweedFs(directory.resolve("s3"))) {
       LocalCluster old = clusters.start(ClusterSpec.DEFAULT, directory.resolve("old"));
@@ -140,7 +140,7 @@ class BackupTest {
   }
 
   @Test
-  void aFollowedBackupContinuesAcrossSplitsAndRestoresEveryLayout() throws IOException {
+  void continuousBackupSpansSplitsAndRestoresEveryLayout() throws IOException {
     LocalCluster old = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("old"));
     String followed = directory.resolve("followed").toString();
     String later = directory.resolve("later").toString();
@@ -168,7 +168,8 @@ class BackupTest {
     assertRestores("{from: '%s'}".formatted(followed), List.of(1, 2, 4));
     assertRestores("{from: '%s'}".formatted(later), List.of(1, 2, 4));
 
-    // A forced recovery had no source for shards that were split off after the checkpoints.
+    // Regression test: a forced recovery had no source for shards that were split off after the
+    // checkpoints.
     old.configure(1, "restore: {from: '%s'}\n".formatted(followed));
     assertThat(forceNewCluster(old)).contains("shard 3\n  source: backup");
     old.restart(1);
@@ -184,9 +185,7 @@ class BackupTest {
             "--yes"));
   }
 
-  /**
-   * Restores a cluster that had these numbers of shards, and a message on each subject for each.
-   */
+  /** Restores a cluster that went through the given shard counts, with one message per subject published at each count. */
   private void assertRestores(String section, List<Integer> counts) throws IOException {
     LocalCluster restored =
         clusters.start(
@@ -207,7 +206,7 @@ class BackupTest {
   }
 
   @Test
-  void aDamagedBackupIsReportedAndRefusedUntilItIsRepaired() throws IOException {
+  void aDamagedBackupIsReportedAndRejectedUntilItIsRepaired() throws IOException {
     LocalCluster cluster = clusters.start(new ClusterSpec(1, 1, ""), directory.resolve("one"));
     Path backups = directory.resolve("backups");
     cluster.client(1).publish("orders", "kept");
@@ -246,7 +245,7 @@ class BackupTest {
   }
 
   @Test
-  void aSurvivorBeginsANewClusterThatRefusesTheOldDisks() {
+  void survivorBootstrapsANewClusterThatRejectsTheOldDisks() {
     LocalCluster cluster = clusters.start(new ClusterSpec(3, 2, ""), directory);
     ctl(cluster, "cluster split");
     for (String subject : SUBJECTS) {
@@ -324,7 +323,7 @@ class BackupTest {
   private List<String> command(LocalCluster cluster, String words) {
     List<String> command = new ArrayList<>(commandPrefix);
     command.addAll(List.of("../../bin/brokerctl", "--timeout=1m"));
-    // The last node first: the tests stop the others.
+    // List the last node first, because the tests stop the other nodes.
     for (int n = cluster.size(); n >= 1; n--) {
       command.add("--server=127.0.0.1:" + cluster.node(n).place().grpcPort());
     }

@@ -39,7 +39,7 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** The server refuses bad requests as the contract defines, and continues to serve. */
+/** The server rejects bad requests as the API contract defines, and continues to serve. */
 @Tag("system")
 @SharedCluster.Usual
 class BadInputTest {
@@ -166,7 +166,7 @@ class BadInputTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("badRequests")
-  void badRequestIsRefusedAndTheServerStillServes(
+  void badRequestIsRejectedAndTheServerStillServes(
       String what,
       Function<BrokerBlockingStub, Object> call,
       Status.Code code,
@@ -185,7 +185,7 @@ class BadInputTest {
   }
 
   @Test
-  void bytesThatAreNoRequestAreRefused(LocalCluster cluster) {
+  void rejectsMalformedRequest(LocalCluster cluster) {
     Refusal refusal =
         Refusal.of(
             () ->
@@ -201,7 +201,7 @@ class BadInputTest {
   }
 
   @Test
-  void methodThatDoesNotExistIsUnimplemented(LocalCluster cluster) {
+  void unknownMethodIsUnimplemented(LocalCluster cluster) {
     MethodDescriptor<byte[], byte[]> unknown =
         rawPublish().toBuilder().setFullMethodName("broker.Broker/Forget").build();
 
@@ -215,7 +215,7 @@ class BadInputTest {
   }
 
   @Test
-  void requestBeyondTheTransportsLimitIsRefused(LocalCluster cluster) {
+  void rejectsRequestAboveTheTransportLimit(LocalCluster cluster) {
     PublishRequest huge = message().setBody(zeros(40 * MIB)).build();
 
     Refusal refusal = Refusal.of(() -> cluster.client(3).broker(DEADLINE).publish(huge));
@@ -225,7 +225,7 @@ class BadInputTest {
   }
 
   @Test
-  void largestBodyIsTakenAndGivenBack(LocalCluster cluster) {
+  void publishesAndFetchesMaximumSizeBody(LocalCluster cluster) {
     ByteString largest = zeros(4 * MIB);
 
     long id =
@@ -240,7 +240,7 @@ class BadInputTest {
   }
 
   @Test
-  void keyForOtherContentIsRefusedWithTheFirstId(LocalCluster cluster) {
+  void keyReusedWithDifferentContentIsRejectedWithTheOriginalId(LocalCluster cluster) {
     PublishRequest first = message().setSubject("bad-input.keys").setIdempotencyKey("k").build();
     cluster.client(1).broker(DEADLINE).publish(first);
     PublishRequest other = first.toBuilder().setBody(ByteString.copyFromUtf8("other")).build();
@@ -252,7 +252,7 @@ class BadInputTest {
   }
 
   @Test
-  void badMessageOfABatchDoesNotHarmTheOthers(LocalCluster cluster) {
+  void invalidMessageDoesNotFailTheRestOfItsBatch(LocalCluster cluster) {
     PublishRequest good = message().setSubject("bad-input.batch").build();
     PublishBatchRequest batch =
         PublishBatchRequest.newBuilder()

@@ -17,7 +17,7 @@ import org.raftbroker.systemtests.disk.BitFlips;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** Disks return other bits than were written to them. */
+/** Tests bit flips on disk. */
 @Tag("system")
 @Tag("slow")
 class BitFlipTest {
@@ -33,10 +33,7 @@ class BitFlipTest {
 
   private static final String NOTICED = "replica taken out of service";
 
-  /**
-   * Frequent snapshots write messages to tables, and with little memory nodes have to read them
-   * from there.
-   */
+  /** Frequent snapshots write messages to SST files, and with little memory nodes have to read them from there. */
   private static final String SETTINGS =
       """
       raft:

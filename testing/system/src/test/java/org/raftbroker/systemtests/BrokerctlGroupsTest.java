@@ -26,7 +26,7 @@ import org.raftbroker.proto.admin.GroupDescription;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** The commands of brokerctl for groups, dead letters and patterns, with real nodes. */
+/** Tests the brokerctl commands for groups, dead letters and patterns, with real nodes. */
 @Tag("system")
 @SharedCluster.Usual
 @Timeout(value = 3, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -114,7 +114,7 @@ class BrokerctlGroupsTest {
   }
 
   @Test
-  void aFilterFindsDeadLettersBehindMoreThanOneCallExamines() throws Exception {
+  void filterFindsDeadLettersBeyondTheScanLimitOfOneCall() throws Exception {
     ctl("groups create ctl-filter --subjects ctl.filter.>");
     try (BrokerClient client = BrokerClient.connect(address);
         Publisher publisher = client.publisher();
@@ -195,7 +195,7 @@ class BrokerctlGroupsTest {
   }
 
   @Test
-  void aRetentionPolicyShowsWhatItRemovesBeforeItDoes() {
+  void retentionPolicyPreviewsItsRemovals() {
     for (int i = 0; i < 3; i++) {
       node.publish("ctl.kept.a", "x");
     }

@@ -17,7 +17,7 @@ import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.monitoring.Yaml;
 
-/** A real Chromium without a window, controlled with the W3C's WebDriver protocol. One thread. */
+/** A headless Chromium, controlled with the W3C's WebDriver protocol. Not thread-safe. */
 final class Browser implements AutoCloseable {
   static final String TAB = "\uE004";
   static final String ENTER = "\uE007";
@@ -130,7 +130,7 @@ final class Browser implements AutoCloseable {
     command("POST", "/element/" + element(selector) + "/click", "{}");
   }
 
-  /** Waits for a question of {@code confirm()}, and agrees. */
+  /** Waits for a {@code confirm()} dialog and accepts it. */
   void confirm() {
     Awaitility.await()
         .atMost(TIMEOUT)
@@ -162,7 +162,7 @@ final class Browser implements AutoCloseable {
             + "]}]}");
   }
 
-  /** Sets the size of the screen, in the page's pixels. */
+  /** Sets the screen size in CSS pixels. */
   void screen(int width, int height, boolean phone) {
     devTools(
         "Emulation.setDeviceMetricsOverride",
@@ -257,7 +257,7 @@ final class Browser implements AutoCloseable {
   public void close() {
     try {
       if (!session.isEmpty()) {
-        var unused = command("DELETE", "", ""); // ends Chromium
+        var unused = command("DELETE", "", ""); // quits Chromium
       }
     } finally {
       driver.close();

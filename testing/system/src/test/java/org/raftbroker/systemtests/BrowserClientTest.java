@@ -28,10 +28,7 @@ import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * The page of {@code clients/web} in a real Chromium. It uses a real Envoy and real nodes, which
- * are killed during the test. Screenshots are in {@code target/web}.
- */
+/** Tests the page of {@code clients/web} in a real Chromium. It uses a real Envoy and real nodes, which are killed during the test. Screenshots are in {@code target/web}. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -135,7 +132,7 @@ class BrowserClientTest {
   }
 
   @Test
-  void worksForAGroupWithReceiveAndSettle(LocalCluster cluster) {
+  void consumesFromAGroupWithReceiveAndSettle(LocalCluster cluster) {
     try (BrokerClient admin =
         BrokerClient.connect("127.0.0.1:" + cluster.node(1).place().grpcPort())) {
       var settings =
@@ -173,7 +170,7 @@ class BrowserClientTest {
   }
 
   @Test
-  void saysWhyItIsRefusedAndGoesOn(LocalCluster cluster) {
+  void showsTheErrorReasonAndContinues(LocalCluster cluster) {
     open(ALLOWED, envoy.uri("").toString(), "web..refused");
     browser.type("#lines", "kept");
     browser.click("#publish-button");
@@ -205,7 +202,7 @@ class BrowserClientTest {
   }
 
   @Test
-  void waitsAsLongAsALimitAsks(LocalCluster cluster) {
+  void honoursTheRateLimitRetryDelay(LocalCluster cluster) {
     envoy.changeLimits(Map.of(Envoy.PUBLISH_LIMIT, Envoy.publishLimit(1)));
     // Uses another client's limit, so that the page's own limit is not used up.
     try (NodeClient another = envoy.clientAt("127.0.0.2")) {
@@ -235,7 +232,7 @@ class BrowserClientTest {
   }
 
   @Test
-  void aPageOfAnotherOriginIsKeptOutByTheBrowser(LocalCluster cluster) {
+  void browserBlocksAPageFromAnotherOrigin(LocalCluster cluster) {
     open(NOT_ALLOWED, envoy.uri("").toString(), "web.elsewhere");
     browser.type("#lines", "not for this page");
     browser.click("#publish-button");
@@ -273,7 +270,7 @@ class BrowserClientTest {
     browser.open(pages.origin(host) + "/?" + query);
   }
 
-  /** Replaces the text at once, like pasting. */
+  /** Replaces the text in one step, like pasting. */
   private void retype(String selector, String text) {
     browser.script("document.querySelector(arguments[0]).value = arguments[1]", selector, text);
   }

@@ -42,10 +42,7 @@ final class Certificates {
     server = signed(new CertificateBuilder().subject("CN=envoy").addSanIpAddress("127.0.0.1"));
   }
 
-  /**
-   * Writes the files that Envoy needs: its certificate, its key, and the authority for clients'
-   * certificates.
-   */
+  /** Writes the files that Envoy needs: its certificate, its key, and the CA for client certificates. */
   void writeServers(Path directory) {
     write(directory, server);
   }
@@ -120,9 +117,7 @@ final class Certificates {
     }
   }
 
-  /**
-   * Returns the argument that makes Chromium trust this Envoy, although its authority is unknown.
-   */
+  /** Returns the argument that makes Chromium trust this Envoy, although its CA is unknown. */
   String asChromiumArgument() {
     try {
       byte[] key = server.getKeyPair().getPublic().getEncoded();

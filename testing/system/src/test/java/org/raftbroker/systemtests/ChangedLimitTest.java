@@ -17,11 +17,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/**
- * The largest body is a setting of each node, so nodes may differ for a while. In the past, each
- * node also used its own limit for log entries. It treated a log with a larger entry as damaged, on
- * every node and for good.
- */
+/** The maximum body size is a per-node setting, so nodes may temporarily differ. Each node used to apply its own limit to log entries too. A log with a larger entry was then permanently treated as corrupt on every node. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -35,7 +31,7 @@ class ChangedLimitTest {
       List.of("limit.a", "limit.b", "limit.c", "limit.d", "limit.e", "limit.f");
 
   @Test
-  void shardsGoOnWhileTheLimitIsRaisedAndLoweredNodeByNode(
+  void shardsStayAvailableDuringRollingLimitChanges(
       LocalCluster cluster, TestReporter reporter) throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("limit.load"), cluster.clients(), 13)) {
       restartWith(cluster, 2, "8MiB");

@@ -8,13 +8,13 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class ChaosTest {
   @Test
-  void killedNodesLoseRepeatAndReorderNoMessage() throws Exception {
+  void nodeKillsCauseNoLossDuplicationOrReordering() throws Exception {
     // How long publishing pauses depends on the machine's other load, so the limit is loose here.
     Shell.run("testing/run --preset chaos --seconds 20 --interval 2 --max-stall 20");
   }
 
   @Test
-  void aGroupKeepsItsPromisesWhileWorkersAndANodeAreKilled() throws Exception {
+  void groupGuaranteesHoldWhileWorkersAndANodeAreKilled() throws Exception {
     Shell.run("testing/run --preset workers --rounds 1 --job-rate 333 --workers 3 --shards 2");
   }
 }

@@ -38,10 +38,10 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.ListSubscriptionsRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** The table of features in {@code clients/README.md}: each row, for each installed package. */
+/** Tests each row of the feature table in {@code clients/README.md} against each installed client package. */
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1)
-@Isolated // measures times
+@Isolated // timing-sensitive
 @ParameterizedClass
 @ValueSource(strings = {"java", "go", "python", "python-blocking", "node"})
 @Tag("slow")
@@ -104,7 +104,7 @@ class ClientBehaviourTest {
 
   @Test
   void roundsAnExpirationUp() {
-    // Java's requests have whole seconds.
+    // The Java client's requests use whole seconds.
     int millis = language.equals("java") ? 601_000 : 600_001;
     assertThat(client.ask("publish", subject, "a", "", millis)).isEqualTo("1");
 
@@ -259,7 +259,7 @@ class ClientBehaviourTest {
       Awaitility.await().atMost(BOUND).until(() -> worker.printed("idle").contains(draining));
       endHolding();
 
-      if (language.equals("go")) { // the signal belongs to the program
+      if (language.equals("go")) { // the application handles the signal
         assertThat(worker.answer()).isEqualTo("ok");
       } else {
         assertThat(worker.awaitEnd()).as("of a program that has more to do").isEqualTo(143);
@@ -315,7 +315,7 @@ class ClientBehaviourTest {
         .contains("has not drained in time");
   }
 
-  /** Calling a generator runs none of its code, and its messages were acknowledged. */
+  /** Regression test: calling a generator runs none of its code, yet its messages were acknowledged. */
   @Test
   @EnabledIf(value = "isDynamic", disabledReason = "the others have no generators")
   void refusesAHandlerThatIsAGenerator() {
@@ -330,7 +330,7 @@ class ClientBehaviourTest {
     assertThat(handled(client, "a")).containsExactly("1 1");
   }
 
-  /** Go kept the caller's slice, Node cut typed arrays, and Java replaced lone surrogates. */
+  /** Regression test: Go retained the caller's slice, Node truncated typed arrays, and Java replaced unpaired surrogates. */
   @Test
   void storesExactlyWhatItWasGivenOrRefuses() {
     assertThat(client.ask("awkward", subject)).isEqualTo("ok");
@@ -340,7 +340,7 @@ class ClientBehaviourTest {
     assertThat(stored.getHeadersMap()).isEqualTo(Map.of("h", "v"));
   }
 
-  /** A forked child waited for ever for a thread that it did not have. */
+  /** Regression test: a forked child waited forever for a thread that existed only in its parent. */
   @Test
   @EnabledIf(value = "isBlockingPython", disabledReason = "only Python forks")
   void worksInAForkedChildOrSaysWhyNot() throws InterruptedException {
@@ -618,7 +618,7 @@ class ClientBehaviourTest {
     assertThat(client.answer()).startsWith("error GROUP_NOT_FOUND");
   }
 
-  /** Returns id, attempt and last failure of each delivery of a subject of the group. */
+  /** Returns ID, attempt and last failure of each delivery of a subject of the group. */
   private List<String> handled(ClientDriver worker, String name) {
     return worker.printed("handling " + group + "." + name).stream().map(String::strip).toList();
   }

@@ -37,18 +37,15 @@ import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * Clients that have one address, behind which the node or the link fails. The tests wait for
- * timers, so all languages run at the same time.
- */
+/** Tests clients with a single address, behind which the node or the link fails. The tests wait for timers, so all languages run at the same time. */
 @Tag("system")
 @SharedCluster.Shape(nodes = 3, shards = 1)
-@Isolated // measures times
+@Isolated // timing-sensitive
 @Tag("slow")
 class ClientConnectionsTest {
   private static final List<String> LANGUAGES = List.of("java", "go", "python", "node");
 
-  /** The promise of docs/operations/envoy.md. It is also shorter than keepalive needs. */
+  /** The failover time guaranteed in docs/operations/envoy.md. It is also shorter than the keepalive detection time. */
   private static final Duration FAILOVER = Duration.ofSeconds(10);
 
   private static final int FOUR_MBITS = 500_000;
@@ -71,10 +68,10 @@ class ClientConnectionsTest {
     wires.values().forEach(LossyWire::close);
   }
 
-  /** Clients stayed with the Envoy of a dead node, and its reset ended their subscriptions. */
+  /** Regression test: clients stayed connected to the Envoy of a dead node, and its stream resets ended their subscriptions. */
   @ParameterizedTest
   @ValueSource(strings = {"killed", "frozen"})
-  void continueThroughTheEnvoyOfALeaderThatIs(String fault, @TempDir Path directory)
+  void clientsFailOverThroughEnvoyWhenTheLeaderFails(String fault, @TempDir Path directory)
       throws IOException, InterruptedException {
     int leader = cluster.leaderOf(0);
     int other = leader % 3 + 1;
@@ -134,21 +131,21 @@ class ClientConnectionsTest {
   }
 
   @Test
-  void leaveAConnectionThatIsSilent() {
+  void clientsReplaceASilentConnection() {
     connectByWire(port(1), FAILOVER);
     clients.forEach(client -> client.subscribe("silent-" + client, 0));
 
     wires.values().forEach(LossyWire::silence);
 
     askAll(client -> client.send("publish", "silent-" + client, "a", "", 0), "1");
-    // Only keepalive is faster than the 25 s that a stream may be without a frame.
+    // Only keepalive can detect the failure before the stream's 25 s idle timeout.
     Awaitility.await("the subscriptions have resumed")
         .atMost(Duration.ofSeconds(17))
         .until(() -> clients.stream().noneMatch(client -> client.printed("received").isEmpty()));
   }
 
   @Test
-  void leaveAConnectionToANodeThatCannotServe() throws IOException {
+  void clientsReplaceAConnectionToAnUnavailableNode() throws IOException {
     var refusing =
         new BrokerGrpc.BrokerImplBase() {
           @Override
@@ -178,9 +175,9 @@ class ClientConnectionsTest {
     }
   }
 
-  /** Fixed timers of 3 and 6 s ended every attempt before its 6.3 s were over. */
+  /** Regression test: fixed timeouts of 3 s and 6 s aborted every attempt, because the transfer takes 6.3 s. */
   @Test
-  void passLargeMessagesOverASlowLink() {
+  void clientsTransferLargeMessagesOverASlowLink() {
     String body = "x".repeat(3 << 20);
     connectByWire(port(1), BOUND);
     wires.values().forEach(wire -> wire.limitTo(FOUR_MBITS));

@@ -11,7 +11,7 @@ import org.awaitility.Awaitility;
 /**
  * Controls a client through its driver, a small program that is built against the installed
  * package. A driver reads a command per line, and prints {@code answer RESULT} or {@code answer
- * error REASON TEXT}. One thread.
+ * error REASON TEXT}. Not thread-safe.
  *
  * <pre>
  * connect ADDRESSES TIMEOUT_MS SECRETS  ok; SECRETS has ca.crt, tls.crt, tls.key and token
@@ -55,14 +55,14 @@ import org.awaitility.Awaitility;
  * leave GROUP raise|break               Python only: ID/ATTEMPT of the two turns of a loop
  * </pre>
  *
- * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and obeys the body: {@code
- * fail} throws, in attempt 2 as harshly as the language allows; {@code choose} releases, then
+ * <p>A handler prints {@code handling SUBJECT ID ATTEMPT LAST_FAILURE} and acts on the body: {@code
+ * fail} throws, in attempt 2 with the language's most severe error; {@code choose} releases, then
  * retries, then dead-letters; {@code hang} waits in the first attempt until it must stop, and
  * throws; {@code stuck} prints {@code stopped} then, and returns only after a message {@code free};
  * {@code hold} waits for a message on the subject that has the group's name; {@code close} closes
  * the client in the background, and waits for that message too.
  *
- * <p>Its observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
+ * <p>The driver's observer prints {@code event METHOD NODE COUNT HAS_DURATION SUCCEEDED}.
  */
 final class ClientDriver implements AutoCloseable {
   static final Duration BOUND = Duration.ofMinutes(1);
@@ -83,12 +83,12 @@ final class ClientDriver implements AutoCloseable {
     return new ClientDriver(name);
   }
 
-  /** Replaces the client with one without TLS. */
+  /** Replaces the client with a plaintext client. */
   void connect(String... addresses) {
     connect(String.join(",", addresses), BOUND.dividedBy(2), "");
   }
 
-  /** Replaces the client, and forgets what was printed. */
+  /** Replaces the client and clears the recorded output. */
   void connect(String addresses, Duration timeout, String secrets) {
     if (connected) {
       assertThat(ask("close", "-")).isEqualTo("ok");
@@ -99,7 +99,7 @@ final class ClientDriver implements AutoCloseable {
     commands = 0;
   }
 
-  /** Subscribes and waits until the subscription is in place. */
+  /** Subscribes and waits until the subscription is established. */
   void subscribe(String subject, long fromId) {
     assertThat(ask("subscribe", subject, fromId)).isEqualTo("ok");
     await("progress", 1);
@@ -124,12 +124,12 @@ final class ClientDriver implements AutoCloseable {
     program.input(Stream.of(words).map(String::valueOf).collect(Collectors.joining(" ")));
   }
 
-  /** Waits for the answer to the last command. */
+  /** Waits for the response to the last command. */
   String answer() {
     return await("answer", commands).get(commands - 1).strip();
   }
 
-  /** Waits for lines that begin with some words, and returns all of them without these words. */
+  /** Waits for lines with the given prefix, and returns them all without the prefix. */
   List<String> await(String words, int count) {
     Awaitility.await(name + " prints " + words)
         .atMost(BOUND)
@@ -152,7 +152,7 @@ final class ClientDriver implements AutoCloseable {
     return program.printed(words);
   }
 
-  /** Returns the lines of its standard error that contain a text. */
+  /** Returns the standard error lines that contain the given text. */
   List<String> warnings(String text) {
     return program.complaints().lines().filter(line -> line.contains(text)).toList();
   }

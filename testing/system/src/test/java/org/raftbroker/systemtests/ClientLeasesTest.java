@@ -32,10 +32,7 @@ import org.raftbroker.proto.Settlement;
 import org.raftbroker.proto.Worker;
 import org.raftbroker.systemtests.ScriptedNode.Call;
 
-/**
- * How each installed package keeps and gives up leases. A scripted node causes at once what a real
- * cluster does only after failures. Each batch has one message, whose id is also its token.
- */
+/** Tests how each client package renews and releases leases. A scripted node directly triggers behaviour that a real cluster shows only after failures. Each batch has one message, whose ID is also its token. */
 @Tag("system")
 @ParameterizedClass
 @ValueSource(strings = {"java", "go", "python", "python-blocking", "node"})
@@ -99,7 +96,7 @@ class ClientLeasesTest {
   }
 
   @Test
-  void givesUpLostBatchesAndLetsNoneWaitForAStuckHandler() throws InterruptedException {
+  void releasesLostBatchesAndBatchesBlockedByAStuckHandler() throws InterruptedException {
     Call call = consume(2);
     call.send(frame().addBatches(batch(1, "stuck")).addBatches(batch(2, "")));
     call.await(has(ACK, 2));
@@ -153,7 +150,7 @@ class ClientLeasesTest {
   }
 
   @Test
-  void leavesASilentNodeBeforeItsDeadline() throws InterruptedException {
+  void failsOverFromASilentNodeBeforeTheDeadline() throws InterruptedException {
     Call silent = consume(1);
 
     silent.send(frame().setHeldMillis(5000).addBatches(batch(1, "hang")));
@@ -188,7 +185,7 @@ class ClientLeasesTest {
   }
 
   @Test
-  void receiveReleasesWhatItHasNotRead() throws InterruptedException {
+  void receiveReleasesUnreadMessages() throws InterruptedException {
     client.send("receive", "jobs", 5, BOUND.toMillis());
     Call partial = node.nextCall();
     partial.send(frame().addBatches(batch(1, "a")));

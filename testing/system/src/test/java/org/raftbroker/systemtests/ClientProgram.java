@@ -18,7 +18,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/** A program of {@code clients}, started with {@code clients/run}. One thread. */
+/** A program of {@code clients}, started with {@code clients/run}. Not thread-safe. */
 final class ClientProgram implements AutoCloseable {
   /**
    * The exit code of {@code clients/build} if a language, or something else that a client needs, is
@@ -120,7 +120,7 @@ final class ClientProgram implements AutoCloseable {
     return process.isAlive();
   }
 
-  /** Returns the lines that it has written to standard output so far. */
+  /** Returns the lines that the program has written to standard output so far. */
   List<String> printed() {
     return List.copyOf(output);
   }
@@ -133,12 +133,12 @@ final class ClientProgram implements AutoCloseable {
         .toList();
   }
 
-  /** Returns what it has written to standard error so far. */
+  /** Returns the program's standard error output so far. */
   String complaints() {
     return String.join("\n", complaints);
   }
 
-  /** Waits until it has ended and all its output was read, and returns its exit code. */
+  /** Waits until the program has exited and all its output has been read, and returns its exit code. */
   int awaitEnd(Duration bound) throws InterruptedException {
     if (!process.waitFor(bound.toMillis(), TimeUnit.MILLISECONDS)) {
       throw new AssertionError(

@@ -21,7 +21,7 @@ import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** Rollback notices of all client libraries, which share one restore to before a split. */
+/** Tests the rollback notifications of all client libraries, using one shared restore to a point before a split. */
 @Tag("system")
 @Tag("slow")
 @Timeout(value = 15, unit = TimeUnit.MINUTES) // may have to build the clients

@@ -16,7 +16,7 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** The programs in the READMEs of the clients, in empty projects, and grpcurl. */
+/** Runs the example programs from the client READMEs in empty projects, and tests grpcurl. */
 @Tag("system")
 @SharedCluster.Usual
 class ClientsTest {
@@ -24,7 +24,7 @@ class ClientsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"java", "go", "python", "node"})
-  void theProgramInItsReadmeRunsAsWritten(String language, LocalCluster cluster)
+  void readmeProgramRunsAsWritten(String language, LocalCluster cluster)
       throws InterruptedException {
     ClientProgram.build(language);
 
@@ -36,7 +36,7 @@ class ClientsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"java", "go", "python", "node"})
-  void theWorkerInItsReadmeRunsAsWritten(String language, LocalCluster cluster)
+  void readmeWorkerRunsAsWritten(String language, LocalCluster cluster)
       throws InterruptedException {
     ClientProgram.build(language);
     try (BrokerClient admin = BrokerClient.connect(address(cluster, 1));
@@ -97,7 +97,7 @@ class ClientsTest {
 
   @Test
   @Tag("slow")
-  void grpcurlNeedsNoFileBecauseNodesAnswerReflection(LocalCluster cluster)
+  void grpcurlWorksThroughReflection(LocalCluster cluster)
       throws InterruptedException {
     ClientProgram.build("grpcurl");
     String node = address(cluster, 1);
@@ -107,7 +107,7 @@ class ClientsTest {
     assertThat(grpcurl(node, "describe", "broker.PublishRequest"))
         .contains("  string idempotency_key = 5;");
     String hello = "{\"subject\": \"curled\", \"body\": \"aGVsbG8=\"}";
-    // The answer also names the leader if that is another node.
+    // The response also names the leader if that is another node.
     assertThat(String.join("", grpcurl("-d", hello, node, "broker.Broker/Publish")))
         .contains("\"id\": \"1\"");
     String firstOfThem = "{\"subject\": \"curled\", \"id\": 1}";

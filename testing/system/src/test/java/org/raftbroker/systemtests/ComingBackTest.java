@@ -13,7 +13,7 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** A node returns after changes that it did not see. */
+/** Tests a node that rejoins after missing cluster changes. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -23,7 +23,7 @@ class ComingBackTest {
   private static final int VICTIM = 3;
 
   /**
-   * In the past, such a node was ready at once, and a rolling restart continued with the next node
+   * Regression test: such a node was ready immediately, and a rolling restart continued with the next node
    * too early.
    */
   @Test
@@ -41,7 +41,7 @@ class ComingBackTest {
   }
 
   @Test
-  void aMemberThatWasRemovedWhileItWasDeadBecomesOneAgain(LocalCluster cluster) {
+  void memberRemovedWhileDownRejoins(LocalCluster cluster) {
     String id = cluster.node(VICTIM).id();
     cluster.node(VICTIM).kill();
     cluster
@@ -58,9 +58,9 @@ class ComingBackTest {
     assertThat(cluster.client(VICTIM).publish("coming-back.removed", "x")).isEqualTo(1);
   }
 
-  /** In the past, such a node became a member, and looked for subjects in the wrong shards. */
+  /** Regression test: such a node became a member, and looked for subjects in the wrong shards. */
   @Test
-  void aNodeWithAnotherNumberOfShardsStaysOutside(LocalCluster cluster) {
+  void nodeWithADifferentShardCountCannotJoin(LocalCluster cluster) {
     BrokerProcess node = cluster.node(VICTIM);
     node.kill();
     DirectoryTree.delete(node.place().dataDirectory());

@@ -9,11 +9,11 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.runner.Runner;
 import picocli.CommandLine;
 
-/** The options of the commands in this module. */
+/** Tests the options of the commands in this module. */
 @Tag("system")
 class CommandsTest {
   @Test
-  void wrongOptionsAreRefusedWithTheReason() {
+  void rejectsInvalidOptionsWithTheReason() {
     assertRefused(
         Runner.commandLine(), "'0' is not a whole number from 1 to 2147483647", "--seconds", "0");
     assertRefused(Runner.commandLine(), "'0' is not a whole number", "--jobs", "0");
@@ -25,7 +25,7 @@ class CommandsTest {
   }
 
   @Test
-  void everySeedThatARunPrintsCanBeGivenAgain() {
+  void everyPrintedSeedIsAcceptedAsAnOption() {
     Runner.commandLine().parseArgs("--seed", String.valueOf(Integer.MAX_VALUE));
   }
 

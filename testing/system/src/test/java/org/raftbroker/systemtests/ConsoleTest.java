@@ -40,19 +40,16 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/**
- * The console in a real Chromium, with a real cluster. Screenshots are in {@code target/console};
- * {@code docs/guides/console.md} shows some of them.
- */
+/** Tests the console in a real Chromium, with a real cluster. Screenshots are in {@code target/console}; {@code docs/guides/console.md} shows some of them. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("system")
-@Isolated // measures times
+@Isolated // timing-sensitive
 @Tag("slow")
 class ConsoleTest {
   private static final Duration BOUND = Duration.ofSeconds(60);
   private static final Duration POLL = Duration.ofMillis(50);
 
-  /** The promised time until the console shows a killed node. */
+  /** The maximum time until the console shows that a node was killed. */
   private static final Duration SHOWN_WITHIN = Duration.ofSeconds(5);
 
   private static final int SUBJECTS = 250;
@@ -91,7 +88,7 @@ class ConsoleTest {
 
   @AfterEach
   void nothingWasWrongWithThePage() {
-    // The browser logs every failed request by itself.
+    // The browser logs every failed request automatically.
     assertThat(browser.complaints())
         .filteredOn(line -> !line.contains("Failed to load resource"))
         .isEmpty();
@@ -142,7 +139,7 @@ class ConsoleTest {
   }
 
   @Test
-  void aNodeWithoutAReplicaSaysWhy() {
+  void explainsWhyANodeHasNoReplica() {
     open(1, "/");
     awaitAllUp();
 
@@ -204,7 +201,7 @@ class ConsoleTest {
   }
 
   @Test
-  void whatIsPublishedInTheFormIsWatchedAndFetched() {
+  void messagePublishedInTheFormCanBeWatchedAndFetched() {
     open(1, "/subject/console.live");
     await("the subject is new", () -> text().contains("does not exist yet"));
     await("it is watched", () -> browser.text(".watch .hint").contains("Watching from id 1"));
@@ -222,7 +219,7 @@ class ConsoleTest {
             .fetch(FetchRequest.newBuilder().setSubject("console.live").setId(1).build());
     assertThat(typed.getExpiresAtMillis() - typed.getPublishedAtMillis()).isEqualTo(300_000);
 
-    // A second message from another node, which is not text.
+    // A second, binary message, published through another node.
     PublishRequest bytes =
         message("console.live", "").toBuilder().setBody(ByteString.fromHex("00ff10")).build();
     assertThat(cluster.client(3).broker(BOUND).publish(bytes).getId()).isEqualTo(2);
@@ -357,7 +354,7 @@ class ConsoleTest {
   }
 
   @Test
-  void aGroupShowsWhatWaitsAndResendsTheDeadLettersOfAFilter() throws Exception {
+  void groupPageShowsPendingWorkAndResendsFilteredDeadLetters() throws Exception {
     String longReason =
         "550 5.1.1 the recipient's server refused the message; see https://mail.example/errors/"
             + "0123456789abcdef".repeat(6);
@@ -463,7 +460,7 @@ class ConsoleTest {
   }
 
   @Test
-  void theKeyboardIsEnough() {
+  void supportsKeyboardOnlyNavigation() {
     open(1, "/");
     awaitAllUp();
     browser.press(Browser.TAB);

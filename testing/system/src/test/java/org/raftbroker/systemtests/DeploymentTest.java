@@ -5,7 +5,7 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
-/** The image and the manifests for Kubernetes. Each has a script that also runs alone. */
+/** Tests the container image and the Kubernetes manifests. Each has a script that can also be run standalone. */
 @Tag("system")
 @Tag("slow")
 class DeploymentTest {

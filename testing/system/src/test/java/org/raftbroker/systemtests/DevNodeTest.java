@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** {@code bin/broker-server --dev}, and the memory that the launcher gives a node. */
+/** Tests {@code bin/broker-server --dev}, and the launcher's memory settings. */
 @Tag("system")
 class DevNodeTest {
   private static final Pattern READY = Pattern.compile("RaftBroker is ready at (\\S+)");
@@ -26,7 +26,7 @@ class DevNodeTest {
   @TempDir Path directory;
 
   @Test
-  void itServesWithoutAFileAndLeavesNothingBehind() throws Exception {
+  void servesWithoutAConfigFileAndDeletesItsData() throws Exception {
     try (Shell node = Shell.start(withTemporaryFilesHere())) {
       assertThat(Shell.run(brokerctl(node) + "publish orders hello")).isEqualTo("1");
       assertThat(directory).isNotEmptyDirectory();
@@ -40,7 +40,7 @@ class DevNodeTest {
   }
 
   @Test
-  void aStopDuringItsStartLeavesNothingBehind() throws Exception {
+  void stopDuringStartupLeavesNoFiles() throws Exception {
     try (Shell node = Shell.start(withTemporaryFilesHere())) {
       awaitDirectories(1);
 
@@ -53,7 +53,7 @@ class DevNodeTest {
   }
 
   @Test
-  void itDeletesTheDataOfAKilledNodeButNotOfARunningOne() throws Exception {
+  void deletesTheDataOfKilledNodesButNotOfRunningNodes() throws Exception {
     Path ofKilled = Files.createDirectory(directory.resolve("raftbroker-dev1"));
     Files.createFile(ofKilled.resolve("owner.lock"));
 
@@ -68,7 +68,7 @@ class DevNodeTest {
   }
 
   @Test
-  void aPortInUseGetsAdvice() throws Exception {
+  void portInUseErrorIncludesAHint() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String dev = "bin/broker-server --dev --http-port 0 --port " + taken.getLocalPort();
 
@@ -77,7 +77,7 @@ class DevNodeTest {
   }
 
   @Test
-  void itKeepsAnotherFileWithTheNameOfItsOwn() throws Exception {
+  void doesNotOverwriteAnUnrelatedFileWithTheSameName() throws Exception {
     Path file = Files.writeString(directory.resolve("dev.yaml"), "mine: true\n");
 
     assertThat(Shell.succeeds(DEV + " --show-config --data-dir " + directory)).isFalse();
@@ -86,13 +86,13 @@ class DevNodeTest {
   }
 
   @Test
-  void bothProgramsAcceptTheCollectorOfTheEnvironment() throws Exception {
+  void bothProgramsAcceptAGarbageCollectorSetInTheEnvironment() throws Exception {
     Shell.run("env JAVA_TOOL_OPTIONS=-XX:+UseParallelGC bin/broker-server --version");
     Shell.run("env JDK_JAVA_OPTIONS=-XX:+UseParallelGC bin/brokerctl --version");
   }
 
   @Test
-  void aLocalClusterTouchesNoFilesOfAnotherOne() throws Exception {
+  void localClusterDoesNotTouchAnotherClustersFiles() throws Exception {
     String dev = "bin/brokerctl dev --dir " + directory;
     Shell.run(
         "bin/brokerctl certs %s/certs --cluster main --node n1 --node n2 --node n3"
@@ -111,7 +111,7 @@ class DevNodeTest {
   }
 
   @Test
-  void aNamedDirectoryKeepsTheMessagesForANodeOnOtherPorts() throws Exception {
+  void explicitDirectoryKeepsMessagesWhenPortsChange() throws Exception {
     String command = DEV + " --data-dir " + directory;
     try (Shell node = Shell.start(command)) {
       Shell.run(brokerctl(node) + "publish orders hello");
@@ -125,7 +125,7 @@ class DevNodeTest {
 
   @ParameterizedTest
   @CsvSource({"768MiB, 224, Serial, 32MiB", "6GiB, 1792, G1, 256MiB", "96GiB, 8192, G1, 1170MiB"})
-  void heapCollectorAndCachesFollowTheMemory(
+  void memorySettingDeterminesHeapGarbageCollectorAndCaches(
       String memory, long heapMib, String collector, String cache) throws Exception {
     String printed =
         Shell.run(
@@ -150,7 +150,7 @@ class DevNodeTest {
                     == count);
   }
 
-  /** Waits until the node is ready, and returns the beginning of a command for it. */
+  /** Waits until the node is ready, and returns the brokerctl command prefix for it. */
   private static String brokerctl(Shell node) throws IOException {
     await()
         .atMost(Duration.ofMinutes(2))

@@ -26,7 +26,7 @@ import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** Disks fill, with messages or with the files of another program. No node is restarted. */
+/** Tests disks that fill up with messages or with the files of another program. No node is restarted. */
 @Tag("system")
 @Tag("slow")
 class DiskFullTest {
@@ -40,9 +40,9 @@ class DiskFullTest {
   @RegisterExtension final SmallDisks disks = new SmallDisks();
   private final Random random = new Random(1);
 
-  /** In the past, all replicas stopped together, and no purge could be committed. */
+  /** Regression test: all replicas stopped together, and no purge could be committed. */
   @Test
-  void fullDisksRefuseOnlyPublishesUntilAPurgeFreesThem() throws InterruptedException {
+  void fullDisksRejectOnlyPublishesUntilAPurgeFreesThem() throws InterruptedException {
     LocalCluster cluster = start();
     Receiver.create(cluster.client(1), "jobs", GroupSettings.newBuilder().addSubjects("jobs.>"));
     cluster.client(1).publish("jobs.1", "waits");
@@ -61,7 +61,7 @@ class DiskFullTest {
     }
     purge(cluster.client(2));
 
-    // Without the ballast, which may have been incomplete at first.
+    // Exclude the ballast, which may have been incomplete at first.
     await()
         .atMost(BOUND)
         .until(() -> NODES.stream().allMatch(n -> disks.freeBytes(n) > emptyBytes - 50 * MIB));
@@ -77,14 +77,15 @@ class DiskFullTest {
   }
 
   @Test
-  void theOthersGoOnWithoutAFullDiskWhoseNodeReturnsByItself(TestReporter reporter)
+  void clusterToleratesOneFullDiskAndTheNodeRecoversAutomatically(TestReporter reporter)
       throws InterruptedException, IOException {
     LocalCluster cluster = start();
     int full = cluster.leaderOf(0);
     NodeClient other = cluster.client(full % 3 + 1);
     publishLarge(other, 110);
 
-    // A low disk makes the node drop its log and old snapshots, which can free enough to recover.
+    // Low disk space makes the node drop its log and old snapshots, which can free enough to
+    // recover.
     await()
         .atMost(BOUND)
         .until(

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
-/** Unpacks the archive that users download, and follows its README. */
+/** Unpacks the release tarball and follows its README. */
 @Tag("system")
 @Tag("slow")
 @ResourceLock(FixedPorts.LOCK)
@@ -32,7 +32,7 @@ class DistributionTest {
   }
 
   @Test
-  void theCommandsOfItsReadmeWorkAsWritten() throws Exception {
+  void readmeCommandsWorkAsWritten() throws Exception {
     FixedPorts.requireOrSkip();
     String commands =
         COMMANDS
@@ -52,7 +52,7 @@ class DistributionTest {
   }
 
   @Test
-  void systemdAcceptsItsUnit() throws Exception {
+  void systemdAcceptsTheUnitFile() throws Exception {
     Program.requireOrSkip("apt-get install systemd", "systemd-analyze");
     String unit = Files.readString(home.resolve("conf/raftbroker.service"));
     Path link = Files.createSymbolicLink(directory.resolve("raftbroker"), home);

@@ -22,19 +22,16 @@ import org.raftbroker.systemtests.cluster.EnvoyProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * An {@link EnvoyProcess} for tests: it has a certificate authority of its own, and logs all calls.
- * One thread.
- */
+/** An {@link EnvoyProcess} for tests: it has its own CA and logs all calls. Not thread-safe. */
 final class Envoy implements AutoCloseable {
-  /** The limit of publishes, as written in limits.yaml. */
+  /** The publish rate limit, as written in limits.yaml. */
   static final String PUBLISH_LIMIT =
       "&publish {tokens_per_fill: 2000, fill_interval: 1s, max_tokens: 4000}";
 
-  /** The share of successful calls in the log, as written in clients.yaml. */
+  /** The log sampling rate for successful calls, as written in clients.yaml. */
   static final String ONLY_FAILURES_LOGGED = "percent_sampled: {numerator: 0}";
 
-  /** The allowed origins of pages, as written in clients.yaml. */
+  /** The allowed CORS origins, as written in clients.yaml. */
   static final String NO_ORIGINS = "allow_origin_string_match: []";
 
   private final Certificates certificates = new Certificates();
@@ -70,10 +67,7 @@ final class Envoy implements AutoCloseable {
     envoy = EnvoyProcess.start(program, place.bootstrap, cluster, replacements, directory, log);
   }
 
-  /**
-   * Returns the program; the first call may have to download it. Skips the test, with a message, if
-   * there is none for this machine.
-   */
+  /** Returns the Envoy binary; the first call may have to download it. Skips the test, with a message, if there is none for this machine. */
   static Path programOrSkip() {
     Optional<Path> found = EnvoyProcess.program();
     Program.skipUnless(found.isPresent(), "envoy (deploy/envoy-binary says why there is none)");
@@ -91,12 +85,10 @@ final class Envoy implements AutoCloseable {
     return "allow_origin_string_match: [{exact: \"" + origin + "\"}]";
   }
 
-  /**
-   * Starts an Envoy, and waits until it accepts clients.
-   *
-   * @param changes texts in the configuration files, with their replacements
-   * @param directory for its configuration
-   */
+  /**  Starts an Envoy, and waits until it accepts clients.
+ * @param changes string replacements for the configuration files
+ * @param directory for its configuration
+ */
   static Envoy start(
       Path program,
       Place place,
@@ -146,7 +138,7 @@ final class Envoy implements AutoCloseable {
     return NodeClient.over(name, channel);
   }
 
-  /** Changes texts in the limits while Envoy is running, like an operator. */
+  /** Edits the limits file while Envoy is running, as an operator would. */
   void changeLimits(Map<String, String> texts) {
     Path limits = directory.resolve("limits.yaml");
     try {

@@ -59,11 +59,11 @@ import org.raftbroker.systemtests.monitoring.Yaml;
 
 /**
  * A real Envoy between clients and real nodes, with the configuration of {@code deploy/envoy}.
- * Checks which calls it lets through, how it refuses others, and that it loses or duplicates
+ * Checks which calls it lets through, how it rejects others, and that it loses or duplicates
  * nothing.
  */
 @Tag("system")
-@Isolated // measures times
+@Isolated // timing-sensitive
 @SharedCluster.Usual
 @Tag("slow")
 class EnvoyTest {
@@ -100,7 +100,7 @@ class EnvoyTest {
   }
 
   @Test
-  void limitHoldsForEachClientWhileSubscriptionsMissNothing(
+  void enforcesPerClientRateLimitWithoutAffectingSubscriptions(
       LocalCluster cluster, TestReporter reporter) throws InterruptedException {
     // An idle timeout that is much shorter than a quiet subscription lasts.
     Map<String, String> changes =
@@ -166,11 +166,7 @@ class EnvoyTest {
     }
   }
 
-  /**
-   * Returns the rate at which a client's calls got through. The measurement starts with the first
-   * refused call, when the client has used up its initial burst. It uses Envoy's clock, because a
-   * busy machine answers late.
-   */
+  /** Returns the rate at which a client's calls got through. The measurement starts with the first rejected call, when the client has used up its initial burst. It uses Envoy's clock, because a busy machine responds late. */
   private static double admittedPerSecond(Envoy envoy, Predicate<Envoy.Call> ofClient) {
     List<Envoy.Call> calls = envoy.calls().stream().filter(ofClient).toList();
     Instant from =
@@ -192,7 +188,7 @@ class EnvoyTest {
     return call.status().equals("RESOURCE_EXHAUSTED");
   }
 
-  /** Waits until a time has passed. */
+  /** Waits until the given time has elapsed. */
   private static void awaitPassed(Duration time, long sinceNanos) {
     Awaitility.await("time passes")
         .atMost(time.plus(BOUND))
@@ -201,7 +197,7 @@ class EnvoyTest {
   }
 
   @Test
-  void killedNodeIsLeftOutAndNoPublishIsDoubled(LocalCluster cluster) throws InterruptedException {
+  void ejectsKilledNodeWithoutDuplicatingPublishes(LocalCluster cluster) throws InterruptedException {
     Map<String, String> changes = Map.of(Envoy.PUBLISH_LIMIT, Envoy.publishLimit(100_000));
     try (Envoy envoy = start(Envoy.Place.IN_FRONT_OF_ALL, cluster, changes);
         NodeClient client = envoy.clientAt("127.0.0.1");
@@ -242,7 +238,7 @@ class EnvoyTest {
   }
 
   @Test
-  void publishWhoseAnswerIsLostIsNotSentAgain(LocalCluster cluster) throws InterruptedException {
+  void doesNotRetryAPublishWhoseResponseIsLost(LocalCluster cluster) throws InterruptedException {
     int count = 20;
     try (LossyWire wire = new LossyWire(cluster.node(2).place().grpcPort());
         Envoy envoy =
@@ -304,7 +300,7 @@ class EnvoyTest {
   }
 
   @Test
-  void clientForJavaShowsItsCertificate(LocalCluster cluster) throws Exception {
+  void javaClientPresentsItsCertificate(LocalCluster cluster) throws Exception {
     try (Envoy envoy = start(Envoy.Place.IN_FRONT_OF_ALL, cluster, Map.of());
         BrokerClient client =
             BrokerClient.builder(envoy.uri("").getAuthority())
@@ -325,7 +321,7 @@ class EnvoyTest {
     }
   }
 
-  /** In the past, clients kept their connection for ever, so a new node got none of them. */
+  /** Regression test: clients kept their connection forever, so a new node got none of them. */
   @Test
   void anOldConnectionIsReplacedWhileItsSubscriptionContinues(LocalCluster cluster)
       throws Exception {
@@ -355,7 +351,7 @@ class EnvoyTest {
   }
 
   @Test
-  void onlyWhatIsForClientsGetsThroughAndNobodyBorrowsAnIdentity(LocalCluster cluster) {
+  void routesOnlyClientApisAndPreventsIdentitySpoofing(LocalCluster cluster) {
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of());
         NodeClient client = envoy.clientAt("127.0.0.1")) {
       assertThat(client.publish("envoy.limits", "within the limit")).isEqualTo(1);
@@ -412,7 +408,7 @@ class EnvoyTest {
   }
 
   @Test
-  void jsonIsTranslated(LocalCluster cluster) throws IOException, InterruptedException {
+  void transcodesJson(LocalCluster cluster) throws IOException, InterruptedException {
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, Map.of())) {
       HttpClient http = browser(envoy);
       String message = "{\"subject\": \"envoy.json\", \"body\": \"aGVsbG8=\"}";
@@ -467,7 +463,7 @@ class EnvoyTest {
   }
 
   @Test
-  void browsersOfNamedOriginsSpeakGrpcWeb(LocalCluster cluster)
+  void allowedOriginsCanUseGrpcWeb(LocalCluster cluster)
       throws IOException, InterruptedException {
     Map<String, String> changes = Map.of(Envoy.NO_ORIGINS, Envoy.onlyOrigin(ORIGIN));
     try (Envoy envoy = start(Envoy.Place.BESIDE_NODE_1, cluster, changes)) {

@@ -38,7 +38,7 @@ class ExamplesTest {
   }
 
   @Test
-  void theExamplesForOneNodePrintWhatThePagesShow() throws Exception {
+  void singleNodeExamplesPrintTheDocumentedOutput() throws Exception {
     Program.requireOrSkip("apt-get install curl", "curl");
     String tutorial = page("getting-started/tutorial.md");
     assertThat(Example.code("sh", tutorial)).contains(NODE);
@@ -57,7 +57,7 @@ class ExamplesTest {
   }
 
   @Test
-  void theClusterOfTheTutorialSurvivesAKilledNode() throws Exception {
+  void tutorialClusterSurvivesAKilledNode() throws Exception {
     String tutorial = page("getting-started/tutorial.md");
 
     try {

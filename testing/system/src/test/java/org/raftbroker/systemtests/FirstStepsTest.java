@@ -30,14 +30,14 @@ import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.TransferLeadershipRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** The first steps of a new user: every feature once, each time at another node. */
+/** Tests a new user's first steps, using each feature once and on a different node each time. */
 @Tag("system")
 @SharedCluster.Usual
 class FirstStepsTest {
   private static final Duration DEADLINE = Duration.ofSeconds(10);
 
   @Test
-  void idsAreTheSameWhereverOnePublishesAndFetches(LocalCluster cluster) {
+  void idsAreConsistentAcrossNodes(LocalCluster cluster) {
     String subject = "first-steps.orders";
     List<Long> ids = new ArrayList<>();
     for (int n : List.of(1, 2, 3, 3, 2, 1)) {
@@ -245,7 +245,7 @@ class FirstStepsTest {
   }
 
   @Test
-  void clientOfTheOriginalContractWorksUnchanged(LocalCluster cluster) throws InterruptedException {
+  void originalApiClientWorksUnchanged(LocalCluster cluster) throws InterruptedException {
     String subject = "first-steps.original";
     var publisher =
         org.raftbroker.systemtests.original.BrokerGrpc.newBlockingStub(cluster.client(1).channel());
@@ -290,7 +290,7 @@ class FirstStepsTest {
   }
 
   @Test
-  void nodeDescribesItselfAndHandsLeadershipOver(LocalCluster cluster) {
+  void nodeDescribesItselfAndTransfersLeadership(LocalCluster cluster) {
     int leader = cluster.leaderOf(0);
     int other = leader % cluster.size() + 1;
 

@@ -20,7 +20,7 @@ final class FixedPorts {
 
   private FixedPorts() {}
 
-  /** Skips the test, with a message, if a port of the nodes or one of the others is in use. */
+  /** Skips the test, with a message, if a node port or one of the given ports is in use. */
   static void requireOrSkip(int... others) {
     IntStream ofNodes =
         IntStream.of(9090, 9190, 9290, 9390)

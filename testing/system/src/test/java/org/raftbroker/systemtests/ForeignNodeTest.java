@@ -15,7 +15,7 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** A node of an earlier cluster returns beside a new one with the same name and addresses. */
+/** A node of an earlier cluster returns alongside a new cluster with the same name and addresses. */
 @Tag("system")
 @Tag("slow")
 class ForeignNodeTest {
@@ -25,7 +25,7 @@ class ForeignNodeTest {
   @TempDir Path directory;
 
   @Test
-  void itIsRefusedUntilItsDiskIsEmpty() {
+  void foreignNodeIsRejectedUntilItsDiskIsEmpty() {
     LocalCluster cluster = own.start(new ClusterSpec(3, 1, ""), directory);
     BrokerProcess survivor = cluster.node(3);
     Path data = survivor.place().dataDirectory();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.raftbroker.systemtests.disk.ForgetfulDisk;
 
-/** The disk as programs see it. The disk's own tests check what it may lose. */
+/** Tests the disk from an application's point of view. The disk's own tests check which data it may lose. */
 @Tag("system")
 @Tag("slow")
 class ForgetfulDiskTest {
@@ -36,14 +36,14 @@ class ForgetfulDiskTest {
   }
 
   @Test
-  void itsOwnChecksPass() {
+  void selfTestsPass() {
     Command.run(List.of("gofmt", "-d", "../forgetful-disk"));
     Command.run(List.of("go", "-C", "../forgetful-disk", "vet", "."));
     Command.run(List.of("go", "-C", "../forgetful-disk", "test", "."));
   }
 
   @Test
-  void behavesAsAnyFileSystemUntilThePowerFails() throws IOException {
+  void behavesLikeANormalFileSystemUntilThePowerFails() throws IOException {
     Path mountPoint = directory.resolve("disk");
     try (ForgetfulDisk disk = ForgetfulDisk.mount(mountPoint, 1, directory.resolve("log"))) {
       Path file = Files.createDirectories(mountPoint.resolve("a/b")).resolve("file");

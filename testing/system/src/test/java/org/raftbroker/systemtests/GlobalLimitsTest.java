@@ -16,13 +16,9 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * Two real Envoys that ask one real rate limit service, with the component {@code
- * deploy/envoy-global-limits}. A client has one limit for both Envoys. Without the service there is
- * no global limit.
- */
+/** Two real Envoys that share one real rate limit service, with the component {@code deploy/envoy-global-limits}. A client has one limit for both Envoys. Without the service there is no global limit. */
 @Tag("system")
-@Isolated // measures times
+@Isolated // timing-sensitive
 @SharedCluster.Usual
 @Tag("slow")
 class GlobalLimitsTest {
@@ -36,7 +32,7 @@ class GlobalLimitsTest {
   @TempDir Path directory;
 
   @Test
-  void envoysCountTogetherAndGoOnAloneWithoutTheService(LocalCluster cluster, TestReporter reporter)
+  void envoysShareALimitAndFailOpenWithoutTheService(LocalCluster cluster, TestReporter reporter)
       throws IOException {
     Path program = Envoy.programOrSkip();
     RateLimitService.requireOrSkip();
@@ -51,7 +47,7 @@ class GlobalLimitsTest {
               Files.readString(NONE),
               Files.readString(COMPONENT.resolve("global-limits.yaml"))
                   .replace("ratelimit:8081", service.address())
-                  // A busy machine answers late, and after the normal timeout Envoy lets the call
+                  // A busy machine responds late, and after the normal timeout Envoy lets the call
                   // through.
                   .replace("timeout: 0.1s", "timeout: 10s"));
       try (Envoy one = start(program, cluster, changes, "one");

@@ -24,10 +24,7 @@ import org.raftbroker.proto.SubscribeRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * One client requests more than a node can hold in memory, and the node still serves the others. In
- * the past, sixty large answers that the client did not read crashed a node within a second.
- */
+/** One client requests more than a node can hold in memory, and the node still serves the others. Regression test: sixty large responses that the client did not read crashed a node within a second. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -65,7 +62,7 @@ class GreedyClientTest {
   }
 
   @Test
-  void fetchesThatAreNotReadAreRefusedBeforeTheyFillTheNode(LocalCluster cluster) {
+  void rejectsUnreadFetchesBeforeTheyExhaustMemory(LocalCluster cluster) {
     try (NodeClient greedy = cluster.clientWithSmallWindow(1, WINDOW_BYTES)) {
       Queue<Refusal> refusals = new ConcurrentLinkedQueue<>();
       for (int i = 0; i < 60; i++) {
@@ -86,7 +83,7 @@ class GreedyClientTest {
   }
 
   @Test
-  void subscriptionsThatAreNotReadWaitForRoom(LocalCluster cluster) {
+  void appliesBackpressureToUnreadSubscriptions(LocalCluster cluster) {
     SubscribeRequest fromTheFirst =
         SubscribeRequest.newBuilder().setSubject(LARGE).setFromId(1).build();
     try (NodeClient greedy = cluster.clientWithSmallWindow(1, WINDOW_BYTES)) {

@@ -50,7 +50,7 @@ import org.raftbroker.proto.admin.UpdateGroupRequest;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Groups and patterns across three shards, through the contract alone. */
+/** Tests groups and patterns across three shards, using only the public API. */
 @Tag("system")
 @SharedCluster.Usual
 class GroupsTest {
@@ -136,7 +136,7 @@ class GroupsTest {
   }
 
   @Test
-  void aGroupIsPausedSoughtAndDeleted(LocalCluster cluster) throws InterruptedException {
+  void pausesSeeksAndDeletesAGroup(LocalCluster cluster) throws InterruptedException {
     NodeClient node = cluster.client(1);
     node.publish("moved", "old");
     long oldMillis =
@@ -198,7 +198,7 @@ class GroupsTest {
   }
 
   @Test
-  void leasesAttemptsAndDelaysOutliveTheLeader(LocalCluster cluster) throws InterruptedException {
+  void leasesAttemptsAndDelaysSurviveLeaderFailover(LocalCluster cluster) throws InterruptedException {
     NodeClient any = cluster.client(1);
     Receiver.create(
         any, "election", subjects("election.>").setLeaseMillis(300_000).setRetryMinMillis(1));
@@ -293,7 +293,7 @@ class GroupsTest {
   }
 
   @Test
-  void ofRivalsThatExpectTheSameHeadOneWins(LocalCluster cluster) {
+  void onlyOneOfConcurrentConditionalPublishesSucceeds(LocalCluster cluster) {
     PublishRequest first =
         PublishRequest.newBuilder().setSubject("lock").setExpectedLastId(0).build();
 
@@ -315,7 +315,7 @@ class GroupsTest {
   }
 
   @Test
-  void mistakesAreRefusedWithTheirFix(LocalCluster cluster) {
+  void rejectsInvalidRequestsWithAHint(LocalCluster cluster) {
     NodeClient node = cluster.client(1);
     Receiver.create(node, "strict", subjects("strict.>"));
     Function<Worker.Builder, Refusal> receive =

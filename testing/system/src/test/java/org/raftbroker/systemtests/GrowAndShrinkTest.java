@@ -22,20 +22,16 @@ import org.raftbroker.systemtests.history.SlowPublish;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** A cluster grows from three nodes to five, and shrinks back to three, while clients work. */
+/** A cluster grows from three nodes to five, and shrinks back to three, under client load. */
 @Tag("system")
 @Tag("slow")
 class GrowAndShrinkTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 
-  /** How many nodes get a new disk in between; five in the long run. */
+  /** How many nodes get a new disk in between; five in the long version of the test. */
   private static final int REPLACED = Integer.getInteger("replacedNodes", 1);
 
-  /**
-   * From a publish's first attempt to its acknowledgement, during all changes. The goal is three
-   * seconds. But here two processors run five nodes, their clients and other tests' nodes, so a
-   * second round of an election takes longer.
-   */
+  /** Maximum time from a publish's first attempt to its acknowledgement, during all changes. The goal is three seconds. But here two CPUs run five nodes, their clients and other tests' nodes, so a second election round takes longer. */
   private static final Duration LONGEST_STALL =
       Duration.ofSeconds(Integer.getInteger("longestStallSeconds", 10));
 
@@ -44,7 +40,7 @@ class GrowAndShrinkTest {
   @TempDir Path directory;
 
   @Test
-  void fromThreeNodesToFiveAndBackUnderLoad(TestReporter reporter) throws InterruptedException {
+  void scalesFromThreeNodesToFiveAndBackUnderLoad(TestReporter reporter) throws InterruptedException {
     LocalCluster cluster = clusters.start(ClusterSpec.DEFAULT, directory);
     LoadPlan plan = LoadPlan.mixed("grow").withMessagesPerSecond(20);
     try (Load load = Load.start(plan, cluster.clients(), 11)) {
@@ -55,14 +51,14 @@ class GrowAndShrinkTest {
       cluster.awaitSpreadOver(5);
       load.awaitAcknowledged(100, BOUND);
       assertThat(cluster.client(4).publish("late", "from a node that came later")).isEqualTo(1);
-      // On a busy machine, a new replica may still be too far behind, and refuses the fetch.
+      // On a busy machine, a new replica may still be too far behind, and rejects the fetch.
       Awaitility.await("fetch at another node that came later")
           .atMost(BOUND)
           .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
           .until(() -> fetch(cluster.client(5)).equals("from a node that came later"));
 
-      // In descending order, so that the most important case is always tested: node 1 is a founder
-      // and keeps the cluster map.
+      // In descending order, so that the most important case is always tested: node 1 is an initial
+      // member and stores the cluster map.
       for (int n = REPLACED; n >= 1; n--) {
         cluster.replaceDisk(n);
         cluster.awaitSpreadOver(5);

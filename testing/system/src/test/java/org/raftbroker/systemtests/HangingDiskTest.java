@@ -15,10 +15,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/**
- * The leader's file system is frozen under load. In the past, it went on sending heartbeats, every
- * publish failed, and all nodes said that they were ready.
- */
+/** The leader's file system is frozen under load. Regression test: the leader kept sending heartbeats, every publish failed, and all nodes reported that they were ready. */
 @Tag("system")
 @Tag("slow")
 class HangingDiskTest {
@@ -29,11 +26,11 @@ class HangingDiskTest {
   @RegisterExtension final SmallDisks disks = new SmallDisks();
 
   @Test
-  void theOthersTakeOverBeforeAPublishTimesOut(TestReporter reporter) throws InterruptedException {
+  void followersTakeOverBeforeAPublishTimesOut(TestReporter reporter) throws InterruptedException {
     LocalCluster cluster =
         own.start(new ClusterSpec(3, 1, ""), directory, place -> disks.onOwnDisk(place, 1_000));
     try (Load load = Load.start(LoadPlan.mixed("hanging"), cluster.clients(), 11)) {
-      await().atMost(BOUND).until(() -> cluster.leaderOf(0) == 1); // the preferred one
+      await().atMost(BOUND).until(() -> cluster.leaderOf(0) == 1); // the preferred leader
       load.awaitAcknowledged(100, BOUND);
 
       disks.freeze(1);

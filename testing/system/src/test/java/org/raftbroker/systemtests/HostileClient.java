@@ -20,7 +20,7 @@ import javax.net.ssl.SSLSocket;
 import org.raftbroker.systemtests.HostileRequests.Attack;
 
 /**
- * Attacks ports on loopback from an address of its own. It never reads, and keeps its connections
+ * Attacks ports on loopback from its own address. It never reads, and keeps its connections
  * open until newer ones replace them. One thread attacks; another may close it.
  */
 final class HostileClient implements AutoCloseable {
@@ -53,7 +53,7 @@ final class HostileClient implements AutoCloseable {
   }
 
   /**
-   * Starts a burst of calls on a new connection, and optionally cancels each at once.
+   * Starts a burst of calls on a new connection, and optionally cancels each immediately.
    *
    * @param intensity the fraction of the largest burst; above 0, at most 1
    */
@@ -89,7 +89,7 @@ final class HostileClient implements AutoCloseable {
     send(port, "h2", out.toByteArray());
   }
 
-  /** Opens a connection with one idle stream, whose request has this many further headers. */
+  /** Opens a connection with one idle stream, whose request has this many additional headers. */
   void idleStream(int port, int extraHeaders) throws IOException {
     ByteArrayOutputStream out = preface();
     frame(out, HEADERS, END_HEADERS, 1, headers("broker.Broker/PublishStream", extraHeaders));

@@ -75,7 +75,7 @@ class HostileClientsTest {
 
   private static final long WARM_UP_JOBS = 100;
 
-  /** As in the chart. */
+  /** Matches the Helm chart. */
   private static final int PROBE_TIMEOUT_MILLIS = 5_000;
 
   private static final Action[] ACTIONS = {
@@ -227,7 +227,7 @@ class HostileClientsTest {
     return key;
   }
 
-  /** At each port, publishes, fetches and works jobs. Some fetches open a new connection. */
+  /** At each port, publishes, fetches and processes jobs. Some fetches open a new connection. */
   private void startHonestTenant(SecuredCluster cluster, List<Integer> ports) throws Exception {
     cluster.tenant("shop", Tenant.newBuilder());
     Map<String, String> headers = Map.of("authorization", "Bearer " + cluster.key("shop", ACTIONS));

@@ -61,7 +61,7 @@ final class IdentityProvider implements AutoCloseable {
     return token.serialize();
   }
 
-  /** Uses the challenge as the code, so that nothing must be remembered. */
+  /** Uses the challenge as the code, so that no state is needed. */
   private static void authorize(HttpExchange request) throws IOException {
     String query = request.getRequestURI().getRawQuery();
     request

@@ -16,14 +16,11 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * Clients that connect and then do nothing do not block others. In the past, 20,000 of them used up
- * all files that a node may open, and a shard stopped because it could not open its own files.
- */
+/** Clients that connect and then do nothing do not block others. Regression test: 20,000 of them used up a node's file descriptors, and a shard stopped because it could not open its own files. */
 @Tag("system")
 @Tag("slow")
 class IdleConnectionsTest {
-  /** Instead of 20,000, so that fewer connections are enough. */
+  /** A low limit, so that the test needs far fewer than 20,000 connections. */
   private static final int MAX_FILES = 700;
 
   private static final int CONNECTIONS = 1_000;
@@ -35,7 +32,7 @@ class IdleConnectionsTest {
   @RegisterExtension final OwnCluster own = new OwnCluster();
 
   @Test
-  void idleConnectionsMakeRoomForThoseThatAreUsed(@TempDir Path directory) throws IOException {
+  void evictsIdleConnectionsForActiveClients(@TempDir Path directory) throws IOException {
     LocalCluster cluster =
         own.start(new ClusterSpec(1, 1, ""), directory, place -> place.withFiles(MAX_FILES));
     List<Socket> idle = new ArrayList<>();

@@ -34,7 +34,7 @@ class IdleWildcardsTest {
   @RegisterExtension final OwnCluster own = new OwnCluster();
 
   @Test
-  void exhaustTheCallBudgetBeforeTheHeap(@TempDir Path directory) {
+  void idleWildcardsExhaustTheCallBudgetBeforeTheHeap(@TempDir Path directory) {
     LocalCluster cluster = own.start(new ClusterSpec(1, SHARDS, ""), directory, place -> place);
     Queue<Status> ended = new ConcurrentLinkedQueue<>();
     List<NodeClient> clients =

@@ -23,7 +23,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.disk.ForgetfulDisk;
 
 /**
- * In the past, a node did not fsync a snapshot that it received. After a power failure, the
+ * Regression test: a node did not fsync a snapshot that it received. After a power failure, the
  * snapshot was damaged. When this node became the leader, it sent the damaged snapshot to other
  * nodes. They could not open it and requested it again, until the leader took a new snapshot.
  */
@@ -42,7 +42,7 @@ class InstalledSnapshotTest {
   @TempDir private Path directory;
 
   @Test
-  void aSnapshotThatANodeWasSentSurvivesAPowerFailure() throws IOException {
+  void installedSnapshotSurvivesAPowerFailure() throws IOException {
     Optional<String> missing = ForgetfulDisk.prepare();
     Program.skipUnless(missing.isEmpty(), missing.orElse(""));
     Path logs = TestLogs.directory("InstalledSnapshotTest.survives");

@@ -45,7 +45,7 @@ import org.raftbroker.proto.admin.GroupSettings;
 import org.raftbroker.proto.admin.GroupStart;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** The Java client, while nodes fail. */
+/** Tests the Java client during node failures. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
@@ -54,7 +54,7 @@ class JavaClientTest {
   private static final int MESSAGES = 30_000;
 
   @Test
-  void publisherAndSubscriptionOutliveTheirNodes(LocalCluster cluster) throws Exception {
+  void publisherAndSubscriptionSurviveNodeFailures(LocalCluster cluster) throws Exception {
     List<String> breaks = Collections.synchronizedList(new ArrayList<>());
     try (BrokerClient client = client(cluster);
         Subscription subscription =
@@ -80,7 +80,7 @@ class JavaClientTest {
         }
       }
 
-      // In the order of the calls, without duplicates: the publisher repeated only unanswered
+      // IDs follow call order without duplicates, because the publisher resent only in-flight
       // messages.
       assertThat(ids.stream().map(CompletableFuture::join))
           .isEqualTo(LongStream.rangeClosed(1, MESSAGES).boxed().toList());
@@ -167,7 +167,7 @@ class JavaClientTest {
   }
 
   @Test
-  void callsGoOnAtAnotherNode(LocalCluster cluster) throws Exception {
+  void callsFailOverToAnotherNode(LocalCluster cluster) throws Exception {
     try (BrokerClient client = client(cluster)) {
       long first = get(client.publish("java.one", body("first")));
 
@@ -181,7 +181,7 @@ class JavaClientTest {
   }
 
   @Test
-  void pausedNodeIsGivenUpAfterTheAttemptTimeout(LocalCluster cluster) throws Exception {
+  void failsOverFromAPausedNodeAfterTheAttemptTimeout(LocalCluster cluster) throws Exception {
     try (BrokerClient client =
             BrokerClient.builder(addresses(cluster)).attemptTimeout(Duration.ofSeconds(2)).build();
         Publisher publisher = client.publisher()) {
@@ -195,7 +195,7 @@ class JavaClientTest {
   }
 
   @Test
-  void refusalsNameTheirReason(LocalCluster cluster) throws Exception {
+  void errorsIncludeTheirReason(LocalCluster cluster) throws Exception {
     try (BrokerClient client = client(cluster);
         Publisher publisher = client.publisher()) {
       assertRefused(client.publish("no good", body("")), Code.INVALID_ARGUMENT, "SUBJECT_INVALID");
@@ -206,13 +206,13 @@ class JavaClientTest {
           .isInstanceOfSatisfying(
               BrokerClientException.class,
               e -> assertThat(e.reason()).isEqualTo("SUBJECT_INVALID"));
-      // The stream continues after a refused message.
+      // The stream continues after a rejected message.
       assertThat(get(publisher.publish("java.refused", body("good")))).isEqualTo(1);
     }
   }
 
   @Test
-  void closingASubscriptionEndsWhatWaitsForIt(LocalCluster cluster) throws Exception {
+  void closingASubscriptionUnblocksItsReader(LocalCluster cluster) throws Exception {
     try (BrokerClient client = client(cluster)) {
       Subscription subscription = client.subscribe("java.closed", StartAt.newMessages());
       CompletableFuture<List<String>> waiting =
@@ -227,7 +227,7 @@ class JavaClientTest {
   }
 
   @Test
-  void closingTheClientEndsWhatIsUnanswered(LocalCluster cluster) throws Exception {
+  void closingTheClientFailsInFlightCalls(LocalCluster cluster) throws Exception {
     BrokerClient client = client(cluster);
     Publisher publisher = client.publisher();
     get(publisher.publish("java.ended", body("first")));

@@ -18,7 +18,7 @@ import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.monitoring.Yaml;
 
-/** A real API server of Kubernetes with its etcd, on loopback. */
+/** A real Kubernetes API server with its etcd, on loopback. */
 final class KubernetesApi implements AutoCloseable {
   static final String ISSUER = "https://kubernetes.default.svc.cluster.local";
 
@@ -30,7 +30,7 @@ final class KubernetesApi implements AutoCloseable {
   private final List<Program> programs = new ArrayList<>();
   private final Path directory;
 
-  /** Starts nothing yet. */
+  /** Creates the server without starting it. */
   KubernetesApi(Path directory) {
     this.directory = directory;
     certificates.writeServers(directory);
@@ -40,10 +40,7 @@ final class KubernetesApi implements AutoCloseable {
     return "https://127.0.0.1:" + ports.port(1);
   }
 
-  /**
-   * Starts the server, and writes the files that a node's pod would have. Skips the test without
-   * its programs.
-   */
+  /** Starts the server, and writes the files that a node's pod would have. Skips the test if the binaries are missing. */
   void start() throws Exception {
     Process finder =
         new ProcessBuilder("../../deploy/kubernetes-binaries")

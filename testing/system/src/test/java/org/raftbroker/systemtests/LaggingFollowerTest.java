@@ -22,10 +22,7 @@ import org.raftbroker.systemtests.load.LoadPlan;
 class LaggingFollowerTest {
   private static final Duration BOUND = Duration.ofMinutes(2);
 
-  /**
-   * The leader takes a snapshot for each 2 MiB of log. Files of the log have less than 3 MiB, so it
-   * has then deleted the ones that the follower needs.
-   */
+  /** The leader takes a snapshot every 2 MiB of log. Log segments are smaller than 3 MiB, so it has then deleted the segments that the follower needs. */
   private static final int SNAPSHOTS_BEHIND = 4;
 
   private static final String SMALL_LOG =
@@ -39,7 +36,7 @@ class LaggingFollowerTest {
   @TempDir Path directory;
 
   @Test
-  void followerWhoseLogIsGoneIsRebuiltFromASnapshot(TestReporter reporter)
+  void followerBehindTheCompactedLogIsRebuiltFromASnapshot(TestReporter reporter)
       throws InterruptedException {
     ClusterSpec oneShard = new ClusterSpec(3, 1, SMALL_LOG);
     LocalCluster cluster = own.start(oneShard, directory);

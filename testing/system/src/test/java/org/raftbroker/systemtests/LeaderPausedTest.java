@@ -21,7 +21,7 @@ class LeaderPausedTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 
   @Test
-  void leaderThatWasStoppedComesBackWithoutHarm(LocalCluster cluster, TestReporter reporter)
+  void pausedLeaderResumesSafely(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("leader-paused"), cluster.clients(), 3)) {
       load.awaitAcknowledged(100, BOUND);

@@ -2,14 +2,11 @@ package org.raftbroker.systemtests;
 
 import java.util.List;
 
-/** Finds the parts of a page that some people cannot read, or that a screen reader cannot name. */
+/** Finds accessibility problems in a page: low contrast, and controls without an accessible name. */
 final class Legibility {
   private Legibility() {}
 
-  /**
-   * Returns texts with a lower contrast to their background than 4.5 to 1, which the WCAG's level
-   * AA requires.
-   */
+  /** Returns the text whose contrast ratio is below the 4.5:1 required by WCAG level AA. */
   static List<String> unreadable(Browser browser) {
     return browser.texts(
         """

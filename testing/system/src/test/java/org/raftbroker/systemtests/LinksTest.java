@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The links in all Markdown files, to files and to headings. Links to other sites are not read. */
+/** Checks the links in all Markdown files, to files and to headings. External links are not checked. */
 class LinksTest {
   private static final Pattern CODE_BLOCK = Pattern.compile("(?ms)^ *```.*?^ *```");
   private static final Pattern LINK = Pattern.compile("]\\((?![a-z]+:)([^)#\\s]*)(?:#([^)\\s]*))?");
@@ -35,7 +35,7 @@ class LinksTest {
   }
 
   @Test
-  void aMissingFileAndAMissingHeadingAreFound(@TempDir Path directory) throws IOException {
+  void detectsMissingFileAndMissingHeading(@TempDir Path directory) throws IOException {
     Path page =
         Files.writeString(
             directory.resolve("page.md"),
@@ -66,7 +66,7 @@ class LinksTest {
     return broken;
   }
 
-  /** Returns the anchors that GitHub gives the headings. It numbers repeated ones. */
+  /** Returns the anchors that GitHub gives the headings. Duplicates are numbered. */
   private static Set<String> anchors(Path page) throws IOException {
     Set<String> anchors = new HashSet<>();
     Matcher heading = HEADING.matcher(prose(page));

@@ -12,11 +12,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/**
- * A proxy in front of one node that can drop the node's answers: the node has processed a request,
- * but the client never gets the answer. It can also be slow, or forget its connections. Each
- * direction of a connection has a thread.
- */
+/** A proxy in front of one node that can drop the node's responses: the node has processed a request, but the client never gets the response. It can also throttle or blackhole its connections. Each direction of a connection has a thread. */
 final class LossyWire implements AutoCloseable {
   private static final int BUFFER_BYTES = 64 << 10;
 
@@ -26,7 +22,7 @@ final class LossyWire implements AutoCloseable {
   private volatile int nodePort;
   private volatile boolean losesAnswers;
   private volatile long bytesPerSecond = Long.MAX_VALUE;
-  // Connections up to this number pass nothing.
+  // Connections up to this number drop all traffic.
   private volatile int lastSilent;
   private volatile int accepted;
 
@@ -49,17 +45,17 @@ final class LossyWire implements AutoCloseable {
     losesAnswers = true;
   }
 
-  /** Limits each direction of each connection. */
+  /** Limits the bandwidth in each direction of each connection. */
   void limitTo(long bytesPerSecond) {
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  /** Lets the open connections pass nothing any more, as a firewall does. New ones work. */
+  /** Silently drops all traffic on the open connections, like a firewall. New connections still work. */
   void silence() {
     lastSilent = accepted;
   }
 
-  /** Leads new connections to another node, as a Service of Kubernetes does. */
+  /** Routes new connections to another node, like a Kubernetes Service. */
   void leadTo(int otherPort) {
     nodePort = otherPort;
   }

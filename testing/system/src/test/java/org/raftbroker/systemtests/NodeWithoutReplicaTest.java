@@ -53,9 +53,9 @@ class NodeWithoutReplicaTest {
   private static final int KILLED = Integer.getInteger("killedReplicas", 2);
 
   @Test
-  void groupsAndPatternsWorkThereAcrossAChangeOfLeader(LocalCluster cluster)
+  void servesGroupsAndPatternsAcrossALeaderChange(LocalCluster cluster)
       throws InterruptedException {
-    cluster.awaitSpreadOver(4); // so that no other change of leader is in progress
+    cluster.awaitSpreadOver(4); // so that no other leader change is in progress
     NodeClient outside = cluster.client(OUTSIDE);
     Receiver.create(outside, "outside", GroupSettings.newBuilder().addSubjects("jobs.>"));
     try (Receiver worker = new Receiver(outside, "outside", 1);
@@ -84,7 +84,7 @@ class NodeWithoutReplicaTest {
   }
 
   @Test
-  void everyCallWorksThere(LocalCluster cluster) throws InterruptedException {
+  void servesEveryCall(LocalCluster cluster) throws InterruptedException {
     assertThat(cluster.replica(OUTSIDE, 0)).as("its replica").isEmpty();
     leadershipGoesOnlyWhereThereIsAReplica(cluster);
     NodeClient outside = cluster.client(OUTSIDE);
@@ -142,7 +142,7 @@ class NodeWithoutReplicaTest {
   }
 
   @Test
-  void aPublisherMovesOnToTheLeader(LocalCluster cluster) throws InterruptedException {
+  void publisherSwitchesToTheLeader(LocalCluster cluster) throws InterruptedException {
     String[] addresses =
         IntStream.of(OUTSIDE, 1, 2, 3)
             .mapToObj(n -> cluster.node(n).place())
@@ -169,7 +169,7 @@ class NodeWithoutReplicaTest {
   }
 
   @Test
-  void subjectsAreAdministeredThere(LocalCluster cluster) {
+  void servesSubjectAdministration(LocalCluster cluster) {
     NodeClient outside = cluster.client(OUTSIDE);
     AdminBlockingStub admin = outside.admin(PATIENCE);
 
@@ -225,7 +225,7 @@ class NodeWithoutReplicaTest {
   }
 
   @Test
-  void replicasKilledOneAfterTheOtherUnderLoadLoseNothing(
+  void killingReplicasInTurnUnderLoadLosesNoMessages(
       LocalCluster cluster, TestReporter reporter) throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("outside"), cluster.clients(), 3)) {
       load.awaitAcknowledged(100, BOUND);
@@ -252,7 +252,7 @@ class NodeWithoutReplicaTest {
   }
 
   @Test
-  void majorityOfTheReplicasLostIsSaidInTimeAndHealsByItself(LocalCluster cluster) {
+  void reportsQuorumLossPromptlyAndRecoversAutomatically(LocalCluster cluster) {
     NodeClient outside = cluster.client(OUTSIDE);
     outside.publish("majority", "m1");
     cluster.node(2).kill();
@@ -286,7 +286,7 @@ class NodeWithoutReplicaTest {
     return Inbox.open(node, BrokerGrpc.getSubscribeMethod(), request);
   }
 
-  /** Returns the ids of the next messages, and skips frames without a message. */
+  /** Returns the IDs of the next messages, and skips frames without a message. */
   private static List<Long> ids(Inbox<MessageResponse> inbox, int count)
       throws InterruptedException {
     List<Long> ids = new ArrayList<>();

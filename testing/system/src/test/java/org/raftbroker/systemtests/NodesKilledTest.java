@@ -38,7 +38,7 @@ class NodesKilledTest {
 
   @Test
   @Tag("slow")
-  void allKilledAtOnceUnderLoadLoseNothing(LocalCluster cluster, TestReporter reporter)
+  void killingAllNodesUnderLoadLosesNoMessages(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("all-killed"), cluster.clients(), 2)) {
       load.awaitAcknowledged(100, BOUND);
@@ -53,11 +53,11 @@ class NodesKilledTest {
 
   /**
    * A starting node reads all entries since its newest snapshot, which may be more than its memory
-   * can hold. In the past, such a node crashed at every start.
+   * can hold. Regression test: such a node crashed at every start.
    */
   @Test
   @Tag("slow")
-  void nodesComeBackToMoreLogThanFitsIntoTheirMemory(LocalCluster cluster) {
+  void nodesRestartWithALogLargerThanMemory(LocalCluster cluster) {
     ByteString body = ByteString.copyFrom(new byte[4 << 20]);
     for (int id = 1; id <= 5; id++) {
       for (int subject = 0; subject < 12; subject++) {

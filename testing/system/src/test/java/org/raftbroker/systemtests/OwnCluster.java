@@ -14,10 +14,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeLogs;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/**
- * Starts clusters for tests that need special settings, or that damage their cluster. The clusters
- * stop after the test. If a test fails, its exception contains the ends of the nodes' logs.
- */
+/** Starts clusters for tests that need special settings, or that damage their cluster. The clusters stop after the test. If a test fails, its exception contains the tails of the nodes' logs. */
 final class OwnCluster
     implements BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {
   private final List<LocalCluster> started = new ArrayList<>();
@@ -36,11 +33,9 @@ final class OwnCluster
     return start(spec, directory, UnaryOperator.identity());
   }
 
-  /**
-   * Starts a cluster.
-   *
-   * @param elsewhere changes the default place of a node
-   */
+  /**  Starts a cluster.
+ * @param elsewhere customizes each node's default {@code NodePlace}
+ */
   LocalCluster start(ClusterSpec spec, Path directory, UnaryOperator<NodePlace> elsewhere) {
     return add(LocalCluster.start(spec, directory, logs, elsewhere));
   }
@@ -48,7 +43,7 @@ final class OwnCluster
   /**
    * Starts a cluster.
    *
-   * @param settings further configuration sections for each node number
+   * @param settings additional configuration sections for each node number
    */
   LocalCluster startEach(ClusterSpec spec, Path directory, IntFunction<String> settings) {
     return add(LocalCluster.startEach(spec, directory, logs, settings));

@@ -52,7 +52,7 @@ class PartitionTest {
   }
 
   @Test
-  void isolatedLeaderRefusesTheOthersGoOnAndAllAgreeInTheEnd(TestReporter reporter)
+  void isolatedLeaderRejectsCallsWhileTheMajorityServesAndAllConverge(TestReporter reporter)
       throws InterruptedException {
     PrivateNetwork net = PrivateNetwork.create(3);
     network = net;
@@ -85,7 +85,7 @@ class PartitionTest {
     }
   }
 
-  /** The cut-off leader kept its worker content until the next leader had given its batch away. */
+  /** Regression test: the isolated leader kept confirming its worker's leases until the new leader had reassigned the batch. */
   @Test
   void twoWorkersNeverOverlapOnASubject() throws InterruptedException {
     PrivateNetwork net = PrivateNetwork.create(3);

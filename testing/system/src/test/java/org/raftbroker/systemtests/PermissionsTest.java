@@ -67,7 +67,7 @@ import org.raftbroker.proto.admin.SetRetentionRequest;
 import org.raftbroker.proto.admin.Tenant;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** What authenticated callers may do, and how much. */
+/** Tests the permissions and quotas of authenticated callers. */
 @Tag("system")
 @Tag("slow")
 class PermissionsTest {
@@ -85,7 +85,7 @@ class PermissionsTest {
   }
 
   @Test
-  void anOperatorGivesAProgramAKeyAndTheAuditLogSaysSo() throws Exception {
+  void auditLogRecordsKeyCreation() throws Exception {
     String key = cluster.administer("keys create billing");
     cluster.administer("permissions grant key:billing publish,fetch billing.*");
     cluster.administer("tenants set billing --subjects billing.> --max-stored 1MiB");
@@ -141,14 +141,14 @@ class PermissionsTest {
 
   /** The console once parsed a request before the gRPC port checked its token. */
   @Test
-  void theConsoleAuthenticatesBeforeItLooksAtARequest() throws Exception {
+  void consoleAuthenticatesBeforeParsingARequest() throws Exception {
     assertThat(cluster.get(cluster.https(1) + "/api/message?id=x", "forged").statusCode())
         .isEqualTo(401);
   }
 
-  /** Walks the contract, so that a new method without a check fails here. */
+  /** Iterates over all API methods, so that a new method without a check fails here. */
   @Test
-  void everyMethodRefusesTheAdministratorOfOtherSubjects() throws Exception {
+  void everyMethodRejectsTheAdministratorOfOtherSubjects() throws Exception {
     NodeClient other =
         cluster.client(
             cluster.key(
@@ -228,7 +228,7 @@ class PermissionsTest {
   }
 
   @Test
-  void aBatchLosesOnlyItsForbiddenMessage() throws Exception {
+  void batchRejectsOnlyTheForbiddenMessage() throws Exception {
     List<PublishResult> results =
         publishAll(
             cluster.client(cluster.key("batch", Action.PUBLISH)),
@@ -270,7 +270,7 @@ class PermissionsTest {
   }
 
   @Test
-  void aWorkerEndsWithItsPermission() throws Exception {
+  void revokingAPermissionStopsTheWorker() throws Exception {
     NodeClient worker = cluster.client(cluster.key("worker", Action.CONSUME, Action.FETCH));
     Receiver.create(
         cluster.nodes.client(1), "worker", GroupSettings.newBuilder().addSubjects("worker.>"));
@@ -285,7 +285,7 @@ class PermissionsTest {
   }
 
   @Test
-  void openStreamsEndWithTheirPermissionOrTheirKey() throws Exception {
+  void revokingAPermissionOrKeyClosesOpenStreams() throws Exception {
     String key = cluster.key("revoked", Action.PUBLISH, Action.SUBSCRIBE);
     cluster.grant("key:revoked", "news", Action.SUBSCRIBE);
     try (BrokerClient client = connect(() -> key);
@@ -311,7 +311,7 @@ class PermissionsTest {
   }
 
   @Test
-  void aSubscriptionOutlivesItsTokenOnlyWithANewOne() throws Exception {
+  void subscriptionSurvivesTokenExpiryOnlyWithARenewedToken() throws Exception {
     cluster.grant("sso.groups:bob", "tokens", Action.SUBSCRIBE, Action.PUBLISH);
     String renewed = cluster.sso.token("bob", Duration.ofHours(1));
     cluster.client(renewed).publish("tokens", "first");
@@ -352,7 +352,7 @@ class PermissionsTest {
   }
 
   @Test
-  void aTenantAtItsRateIsToldWhenToRetryAndOthersGoOn() {
+  void throttledTenantGetsARetryDelayAndOthersAreUnaffected() {
     cluster.tenant("loud", Tenant.newBuilder().setBytesPerSecond(10));
     cluster.tenant("quiet", Tenant.newBuilder().setBytesPerSecond(10));
     NodeClient client = cluster.nodes.client(2);
@@ -364,7 +364,7 @@ class PermissionsTest {
   }
 
   @Test
-  void subjectsAndBytesCountAtAllNodesUntilTheyAreDeleted() {
+  void subjectAndByteQuotasApplyOnAllNodesUntilDeletion() {
     cluster.tenant("small", Tenant.newBuilder().setMaxSubjects(1).setMaxStoredBytes(100_000));
     NodeClient first = cluster.nodes.client(1);
     NodeClient second = cluster.nodes.client(2);
@@ -385,7 +385,7 @@ class PermissionsTest {
   }
 
   @Test
-  void aSubscriptionThatEndsMakesRoom() throws InterruptedException {
+  void closingASubscriptionFreesQuota() throws InterruptedException {
     cluster.tenant("single", Tenant.newBuilder().setMaxSubscriptions(1));
     NodeClient client = cluster.nodes.client(2);
     SubscribeRequest request =
@@ -401,7 +401,7 @@ class PermissionsTest {
   }
 
   @Test
-  void theConsoleActsAsThePersonWhoLoggedIn() throws Exception {
+  void consoleActsAsTheLoggedInUser() throws Exception {
     Browser.requireOrSkip();
     String key = cluster.key("acme", Action.FETCH);
     cluster.grant("sso:alice", ">", Action.MONITOR);
@@ -456,7 +456,7 @@ class PermissionsTest {
   }
 
   private static void awaitText(Browser browser, String selector, String text) {
-    // A script fails while the page loads again.
+    // A script fails while the page reloads.
     Awaitility.await()
         .atMost(BOUND)
         .ignoreExceptionsInstanceOf(IllegalStateException.class)

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Another program that runs on this machine during a test. */
+/** An external program that runs on this machine during a test. */
 final class Program implements AutoCloseable {
   private final String name;
   private final Process process;
@@ -64,18 +64,16 @@ final class Program implements AutoCloseable {
     }
   }
 
-  /**
-   * Checks that the program is running.
-   *
-   * @throws IllegalStateException if it has ended
-   */
+  /**  Checks that the program is running.
+ * @throws IllegalStateException if it has exited
+ */
   void requireRunning() {
     if (!process.isAlive()) {
       throw new IllegalStateException(name + " has ended with " + process.exitValue());
     }
   }
 
-  /** Kills the program, and waits for its end. */
+  /** Kills the program and waits for it to exit. */
   @Override
   public void close() {
     process.destroyForcibly();

@@ -23,7 +23,7 @@ import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 import org.raftbroker.systemtests.monitoring.Yaml;
 
-/** A real Prometheus on this machine. One thread. */
+/** A real Prometheus on this machine. Not thread-safe. */
 final class Prometheus implements AutoCloseable {
   private static final Duration START_BOUND = Duration.ofSeconds(30);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -53,7 +53,7 @@ final class Prometheus implements AutoCloseable {
   }
 
   /**
-   * Starts a Prometheus, and waits until it answers.
+   * Starts a Prometheus, and waits until it responds.
    *
    * @param directory for its data
    */
@@ -63,7 +63,7 @@ final class Prometheus implements AutoCloseable {
       Awaitility.await("Prometheus answers; " + log + " is its log")
           .atMost(START_BOUND)
           .ignoreExceptionsInstanceOf(UncheckedIOException.class)
-          // During its start, it already listens but answers with 503.
+          // During startup, Prometheus already listens but responds with 503.
           .until(() -> prometheus.send("/-/ready").statusCode() == 200);
       return prometheus;
     } catch (RuntimeException | Error e) {

@@ -49,7 +49,7 @@ import org.raftbroker.systemtests.monitoring.Rule;
 class PrometheusTest {
   private static final Duration BOUND = Duration.ofSeconds(40);
 
-  /** The waiting time of alerts: minutes to hours in the rules, which is too long for a test. */
+  /** Matches an alert's pending period: minutes to hours in the rules, which is too long for a test. */
   private static final Pattern PENDING = Pattern.compile("(?m)^( +for:) .+$");
 
   /**
@@ -62,7 +62,7 @@ class PrometheusTest {
           + " alertname!~\"RaftBroker(DiskAlmostFull|PublishVerySlow|NotScraped)\"}[5m])";
 
   /**
-   * Panels that are empty in a healthy cluster, which refuses no requests and has no internal
+   * Panels that are empty in a healthy cluster, which rejects no requests and has no internal
    * errors.
    */
   private static final Set<String> EMPTY_WHEN_WELL = Set.of("Refused for the cluster", "INTERNAL");
@@ -71,10 +71,10 @@ class PrometheusTest {
   @TempDir Path directory;
 
   @Test
-  void rulesAndDashboardsFindWhatTheyAskForAndAlertsFireWhenNodesDie() throws IOException {
+  void ruleAndDashboardMetricsExistAndAlertsFireWhenNodesFail() throws IOException {
     Prometheus.requireOrSkip();
     LocalCluster cluster = own.start(ClusterSpec.DEFAULT, directory);
-    // Without a group, the nodes have no metrics of groups.
+    // Without a group, the nodes export no group metrics.
     cluster
         .client(1)
         .admin(BOUND)
@@ -248,7 +248,7 @@ class PrometheusTest {
         SubscribeRequest.newBuilder().setSubject("watched").setFromId(1).build());
   }
 
-  /** Publishes, fetches and causes a refusal at each node. */
+  /** Publishes, fetches and causes a rejection at each node. */
   private static void useAllNodes(LocalCluster cluster) {
     for (NodeClient node : cluster.clients()) {
       long id = node.publish("watched", "closely");

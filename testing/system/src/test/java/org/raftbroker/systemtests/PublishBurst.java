@@ -26,7 +26,7 @@ import org.raftbroker.systemtests.history.History;
 
 /**
  * Publishes many messages over one stream, as fast as its flow control allows. Asserts that their
- * ids are 1, 2, 3, … in request order, so no other client may use the subject.
+ * IDs are 1, 2, 3, … in request order, so no other client may use the subject.
  */
 final class PublishBurst
     implements ClientResponseObserver<PublishStreamRequest, PublishStreamResponse> {
@@ -38,7 +38,7 @@ final class PublishBurst
   private final @Nullable History history;
   private final List<Attempt> attempts = new ArrayList<>();
   private final CompletableFuture<Void> done = new CompletableFuture<>();
-  // Both are only touched in callbacks, which run one at a time.
+  // Both fields are accessed only in callbacks, which run one at a time.
   private int sent;
   private int answered;
 

@@ -8,13 +8,13 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 @Tag("system")
 @SharedCluster.Usual
 class PublishStreamTest {
-  /** System property; a million in the long run. */
+  /** Set by a system property; a million in the long version of the test. */
   private static final int MESSAGES =
       Integer.getInteger("raftbroker.publishStreamMessages", 200_000);
 
   @Test
   void idsAreDenseAndInRequestOrder(LocalCluster cluster) throws InterruptedException {
-    // Asserts for each answer that its id is the next one.
+    // Asserts that the responses have consecutive IDs.
     PublishBurst.publish(cluster.client(1), "publish-stream.orders", MESSAGES, 64);
   }
 }

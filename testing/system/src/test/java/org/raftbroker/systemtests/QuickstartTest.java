@@ -76,7 +76,7 @@ class QuickstartTest {
     assertThat(ctl(1, "fetch orders 1")).isEqualTo("hello");
   }
 
-  /** The script fails unless its nodes refuse a stranger and a forbidden subject. */
+  /** The script fails unless its nodes reject an unauthenticated client and a forbidden subject. */
   @Test
   void aSecureClusterAcceptsOnlyItsKey() throws Exception {
     Shell.run("./quickstart --secure --detach");

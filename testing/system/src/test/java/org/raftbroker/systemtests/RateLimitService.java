@@ -13,10 +13,7 @@ import java.util.Deque;
 import org.awaitility.Awaitility;
 import org.raftbroker.localservers.PortBlock;
 
-/**
- * The real service of github.com/envoyproxy/ratelimit with a real Redis. Envoys with a common limit
- * ask it. One thread.
- */
+/** The real service of github.com/envoyproxy/ratelimit with a real Redis. Envoys query it to enforce a global limit. Not thread-safe. */
 final class RateLimitService implements AutoCloseable {
   private static final Duration START_BOUND = Duration.ofSeconds(30);
 
@@ -39,7 +36,7 @@ final class RateLimitService implements AutoCloseable {
   }
 
   /**
-   * Starts the service, and waits until it answers.
+   * Starts the service, and waits until it responds.
    *
    * @param limits its configuration
    * @param directory for the configuration, and for Redis' data
@@ -135,7 +132,7 @@ final class RateLimitService implements AutoCloseable {
     }
   }
 
-  /** Kills the service, so that Envoys get no more answers. */
+  /** Kills the service, so that Envoys get no more responses. */
   void kill() {
     started.getFirst().close();
   }

@@ -72,7 +72,7 @@ final class Receiver implements AutoCloseable {
     } while (!wanted.test(frame));
   }
 
-  /** Returns the reason of the refusal; empty if the settlement took effect. */
+  /** Returns the error reason; empty if the settlement took effect. */
   String settle(NodeClient node, LeasedMessage message, Settlement.Action action) {
     SettleResult result =
         node.broker(BOUND)

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 record Refusal(
     Status.Code code, String reason, String message, boolean hasBadRequest, boolean hasRetryInfo) {
 
-  /** Makes a call that must fail, and returns its refusal. */
+  /** Makes a call that must fail, and returns its error. */
   static Refusal of(Supplier<?> call) {
     Object answer;
     try {
@@ -35,7 +35,7 @@ record Refusal(
   /**
    * Converts a status.
    *
-   * @param details from the trailers, or from a result inside an answer
+   * @param details from the trailers, or from a result inside a response
    */
   static Refusal of(com.google.rpc.@Nullable Status details, Status plain) {
     String reason = "";

@@ -10,18 +10,18 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.load.Load;
 import org.raftbroker.systemtests.load.LoadPlan;
 
-/** An operator restarts one node after the other while clients work. */
+/** Tests a rolling restart under client load. */
 @Tag("system")
 @SharedCluster.Usual
 @Tag("slow")
 class RollingRestartTest {
   private static final Duration BOUND = Duration.ofMinutes(1);
 
-  /** The default of shutdown.timeout, and some time for the end of the JVM. */
+  /** The default shutdown.timeout, plus time for the JVM to exit. */
   private static final Duration STOP_BOUND = Duration.ofSeconds(25);
 
   @Test
-  void rollingRestartFailsNoPublishThatAClientMayRetry(LocalCluster cluster, TestReporter reporter)
+  void rollingRestartFailsNoRetryablePublish(LocalCluster cluster, TestReporter reporter)
       throws InterruptedException {
     try (Load load = Load.start(LoadPlan.mixed("rolling"), cluster.clients(), 4)) {
       for (int n = 1; n <= cluster.size(); n++) {

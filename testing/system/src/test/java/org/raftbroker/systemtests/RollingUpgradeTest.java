@@ -76,7 +76,7 @@ class RollingUpgradeTest {
     nextLevel = oldLevel + 1;
   }
 
-  /** A new cluster begins at the first level, and rises to that of its program by itself. */
+  /** A new cluster starts at the first feature level, and automatically advances to the level of its binary. */
   private static boolean hasReachedItsLevel(ClusterDescription map) {
     return map.getVersion() > 0 && map.getLevel() == map.getTargetLevel();
   }
@@ -84,7 +84,8 @@ class RollingUpgradeTest {
   @Test
   void upgradesAndRollsBackUnderLoadUntilFinalized(TestReporter reporter) throws Exception {
     Path next = ServerProgram.launcher();
-    // With these, the new version would write log entries that the old one cannot read.
+    // With these settings, the new version would write log entries that the old version cannot
+    // read.
     brokerctl("tenants set shop --subjects 'orders.>' --max-stored 1GiB");
     brokerctl("retention set 'orders.>' --remove-settled --yes");
     List<String> nodes = Stream.of(1, 2, 3).map(this::address).toList();

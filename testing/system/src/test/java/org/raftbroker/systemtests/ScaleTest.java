@@ -15,7 +15,7 @@ class ScaleTest {
 
   @Test
   @Tag("system")
-  void aClusterThatGrowsSpreadsItsReplicasAndLosesNothing() throws InterruptedException {
+  void growingClusterBalancesReplicasWithoutLoss() throws InterruptedException {
     Scale scale = new Scale();
     new CommandLine(scale)
         .parseArgs(

@@ -22,7 +22,7 @@ import org.raftbroker.proto.ConsumeRequest;
 import org.raftbroker.proto.ConsumeResponse;
 import org.raftbroker.proto.Worker;
 
-/** A node whose streams to workers do only what a test says. */
+/** A fake node whose worker streams are controlled by the test. */
 final class ScriptedNode extends BrokerGrpc.BrokerImplBase implements AutoCloseable {
   private final BlockingQueue<Call> calls = new LinkedBlockingQueue<>();
   private final Server server;

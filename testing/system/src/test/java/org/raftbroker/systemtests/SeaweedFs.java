@@ -52,7 +52,7 @@ final class SeaweedFs implements AutoCloseable {
             "-s3.config=" + Files.writeString(identities, IDENTITIES));
   }
 
-  /** Waits until it stores files, and creates the bucket. */
+  /** Waits until the server can store files, and creates the bucket. */
   void awaitReady() {
     Awaitility.await("SeaweedFS serves")
         .atMost(Duration.ofMinutes(2))
@@ -75,7 +75,7 @@ final class SeaweedFs implements AutoCloseable {
         .statusCode();
   }
 
-  /** Returns the words that give the command after them access to the bucket. */
+  /** Returns a command prefix that gives a command access to the bucket. */
   List<String> commandPrefix() {
     return List.of(
         "env",

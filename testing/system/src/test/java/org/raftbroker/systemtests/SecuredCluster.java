@@ -48,10 +48,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/**
- * Three nodes with the certificates of {@code brokerctl certs} and two issuers of tokens, and their
- * clients. One thread.
- */
+/** Three nodes with the certificates of {@code brokerctl certs} and two token issuers, and their clients. Not thread-safe. */
 final class SecuredCluster implements AutoCloseable {
   static final Duration BOUND = Duration.ofSeconds(60);
 
@@ -179,9 +176,7 @@ final class SecuredCluster implements AutoCloseable {
     }
   }
 
-  /**
-   * Returns the authority of {@code nodes} or of {@code clients}, to sign what brokerctl would not.
-   */
+  /** Returns the CA of {@code nodes} or of {@code clients}, to sign certificates that brokerctl would not issue. */
   X509Bundle authority(String of) throws IOException, GeneralSecurityException {
     Path files = certs.resolve("authorities");
     var certificate =

@@ -59,7 +59,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/** Who gets in at which port of a secured cluster. */
+/** Tests authentication on each port of a secured cluster. */
 @Tag("system")
 @Tag("slow")
 class SecuredPortsTest {
@@ -92,7 +92,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void portsForNodesAdmitOnlyTheNodeThatACertificateNames() throws Exception {
+  void peerPortsRequireAMatchingNodeCertificate() throws Exception {
     X509Bundle nodes = cluster.authority("nodes");
     X509Bundle foreign =
         new CertificateBuilder()
@@ -144,7 +144,7 @@ class SecuredPortsTest {
       socket.setSoTimeout((int) BOUND.toMillis());
       DataOutputStream out = new DataOutputStream(socket.getOutputStream());
       out.writeUTF(N3);
-      out.writeUTF(""); // no cluster id
+      out.writeUTF(""); // no cluster ID
       return new DataInputStream(socket.getInputStream()).readUTF().endsWith("/n1");
     } catch (IOException refused) {
       return false;
@@ -152,7 +152,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void aProgramThatKnowsOnlyAddressesAchievesNothing() throws Exception {
+  void rejectsClientWithoutCredentials() throws Exception {
     NodePlace place = cluster.nodes.node(1).place();
     NodeClient stranger = cluster.client(cluster.address(1), null, Map.of());
 
@@ -183,9 +183,9 @@ class SecuredPortsTest {
     }
   }
 
-  /** In the past, fifty such connections filled the heap. */
+  /** Regression test: fifty such connections filled the heap. */
   @Test
-  void aStrangerWhoNeverEndsItsRefusedCallsIsDisconnected() throws Exception {
+  void disconnectsUnauthenticatedClientThatKeepsRejectedCallsOpen() throws Exception {
     NodeClient known = cluster.client(cluster.key("known", Action.PUBLISH));
     known.publish("known.a", "before");
     byte[] headers = HexFormat.of().parseHex("838784"); // POST, https, /
@@ -241,7 +241,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void aClientsCertificateCountsOnlyWhileItIsValid() throws Exception {
+  void clientCertificateIsAcceptedOnlyWhileValid() throws Exception {
     String name = "spiffe://shop/brief";
     cluster.grant("cert:" + name, "brief", Action.PUBLISH, Action.SUBSCRIBE);
     NodeClient forged =
@@ -294,7 +294,7 @@ class SecuredPortsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"token", "token-file", "certificate"})
-  void aSpringApplicationGetsInWithItsProperties(String credential) throws Exception {
+  void springApplicationAuthenticatesWithItsProperties(String credential) throws Exception {
     ClientProgram.build("spring");
     String group = "spring-" + credential;
     String key = cluster.key(group, Action.ADMINISTER, Action.CONSUME, Action.PUBLISH);
@@ -328,7 +328,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void aClientHasTheSameRightsWithAndWithoutEnvoy() throws Exception {
+  void clientHasTheSamePermissionsWithAndWithoutEnvoy() throws Exception {
     String key = cluster.key("proxied", Action.PUBLISH);
     X509Bundle shop = ofClient("spiffe://shop/proxied");
     cluster.grant("cert:spiffe://shop/proxied", "proxied.>", Action.PUBLISH);
@@ -356,7 +356,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void aProxyCannotSpeakForANode() throws Exception {
+  void proxyCannotImpersonateANode() throws Exception {
     X509Bundle nodes = cluster.authority("nodes");
 
     NodeClient proxy =
@@ -376,7 +376,7 @@ class SecuredPortsTest {
   }
 
   @Test
-  void allCertificatesAreReplacedUnderLoadWithoutAFailedCall() throws Exception {
+  void rotatesAllCertificatesUnderLoadWithoutAFailedCall() throws Exception {
     List<Certificate> before = presented();
 
     try (SteadyPublisher load =

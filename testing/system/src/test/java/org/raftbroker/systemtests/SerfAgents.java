@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.raftbroker.localservers.PortBlock;
 
-/** Real Serf agents on this machine that form one cluster; numbered from 1. One thread. */
+/** Real Serf agents on this machine that form one cluster; numbered from 1. Not thread-safe. */
 final class SerfAgents implements AutoCloseable {
   private final PortBlock ports = PortBlock.reserve();
   private final List<Program> agents = new ArrayList<>();

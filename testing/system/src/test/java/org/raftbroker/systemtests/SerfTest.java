@@ -27,7 +27,7 @@ class SerfTest {
   @TempDir Path directory;
 
   @Test
-  void serfListsTheBrokersAndBrokersTellAgentsThatLeftFromThoseThatFailed() {
+  void serfListsTheBrokersAndBrokersDistinguishLeftFromFailedAgents() {
     SerfAgents.requireOrSkip();
     try (SerfAgents agents = SerfAgents.start(3, directory)) {
       LocalCluster cluster =

@@ -111,7 +111,7 @@ class SharedStorageTest {
   }
 
   @Test
-  void whatIsPublishedIsInTheDatabasesAndInNoStore() throws Exception {
+  void publishedMessagesAreArchivedAndEvictedFromLocalStores() throws Exception {
     LocalCluster nodes = cluster();
     String subject = "in.both';DROP_TABLE_subjects;--";
     for (int from = 1; from <= 10_000; from += 1_000) {
@@ -196,7 +196,7 @@ class SharedStorageTest {
         .isEqualTo("m5");
   }
 
-  /** Rows that Cassandra had lost used to pass as expired: groups dropped their jobs. */
+  /** Rows that Cassandra had lost used to be treated as expired, so groups dropped their jobs. */
   @Test
   void aGroupWaitsForLostMessagesUntilAnOperatorSkipsThem() throws Exception {
     NodeClient node = cluster().client(1);
@@ -391,7 +391,7 @@ class SharedStorageTest {
     assertThat(archived(nodes)).isGreaterThan(0);
   }
 
-  /** A fault of a database for a limited time. */
+  /** A temporary database fault. */
   enum Outage {
     PAUSED,
     STOPPED;
@@ -416,7 +416,7 @@ class SharedStorageTest {
   /** The system property {@code outageSeconds} sets the length of the outage. */
   @ParameterizedTest
   @EnumSource
-  void publishingGoesOnWhileADatabaseIs(Outage outage, TestReporter reporter) throws Exception {
+  void publishingContinuesDuringADatabaseOutage(Outage outage, TestReporter reporter) throws Exception {
     LocalCluster nodes = cluster();
     awaitAllArchived(nodes);
     for (TestServer database : List.of(postgres(), cassandra())) {

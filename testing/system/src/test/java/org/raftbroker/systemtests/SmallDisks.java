@@ -15,10 +15,7 @@ import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/**
- * Gives nodes an ext4 file system of their own, which a test can fill or freeze. Needs root and
- * loop devices; without them, the test is skipped. The disks are removed after the test.
- */
+/** Gives each node its own ext4 file system, which a test can fill or freeze. Needs root and loop devices; without them, the test is skipped. The disks are removed after the test. */
 final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
   private final Map<String, Path> mountByNode = new HashMap<>();
   private final Set<Path> frozen = new HashSet<>();
@@ -28,7 +25,7 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
     assumeTrue(LoopDisk.isAvailable(), "skipped: needs root and loop devices");
   }
 
-  /** Returns the place with its data on a new disk. */
+  /** Returns a {@code NodePlace} with its data on a new disk. */
   NodePlace onOwnDisk(NodePlace place, int mebibytes) {
     Path mount = place.dataDirectory();
     mountByNode.put(place.id(), LoopDisk.mountAt(mount, mebibytes).mount());
@@ -39,11 +36,11 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
     return mount(n).toFile().getUsableSpace();
   }
 
-  /** Takes all of a disk but so many bytes, as another program would. May be repeated. */
+  /** Fills a disk until only {@code leftBytes} are free, as another program would. May be called repeatedly. */
   void fill(int n, long leftBytes) {
     Path filler = mount(n).resolve("filler");
     long excessBytes = Math.max(1, freeBytes(n) - leftBytes);
-    // Fails when the disk is full, which is the point.
+    // The command is expected to fail when the disk is full.
     Command.run(
         List.of(
             "sh",
@@ -58,7 +55,7 @@ final class SmallDisks implements BeforeEachCallback, AfterEachCallback {
     Files.delete(mount(n).resolve("filler"));
   }
 
-  /** Makes every write to a disk wait. */
+  /** Blocks all writes to a disk. */
   void freeze(int n) {
     Command.run(List.of("fsfreeze", "--freeze", mount(n).toString()));
     frozen.add(mount(n));

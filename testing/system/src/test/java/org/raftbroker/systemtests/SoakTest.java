@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class SoakTest {
   @Test
-  void everyJobIsDoneAndForgottenWhileHandlersAWorkerAndANodeFail() throws Exception {
+  void everyJobIsProcessedAndRemovedDespiteHandlerWorkerAndNodeFailures() throws Exception {
     assumeTrue(LoopDisk.isAvailable(), "skipped: needs root and loop devices");
 
     String printed = Shell.run("testing/run --preset soak --rounds 1");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
-/** Runs the tools that check scripts, the contract, Prometheus' rules and the libraries. */
+/** Runs the tools that check scripts, the API definition, Prometheus' rules and the libraries. */
 class SourceChecksTest {
   @Test
   void shellcheckAcceptsEveryScript() throws Exception {

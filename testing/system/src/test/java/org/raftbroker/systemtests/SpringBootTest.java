@@ -17,7 +17,7 @@ import org.raftbroker.client.BrokerClient;
 import org.raftbroker.proto.admin.DeadLetter;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 
-/** The starter for Spring Boot and the extension for JUnit, in an empty project. */
+/** Tests the Spring Boot starter and the JUnit extension in an empty project. */
 @Tag("system")
 @Tag("slow")
 @SharedCluster.Usual
@@ -35,7 +35,7 @@ class SpringBootTest {
     "4.1.1, spring-boot-starter-actuator",
     "4.2.1, spring-boot-starter-actuator"
   })
-  void theProjectInItsReadmePassesItsTest(String version, String starter) throws Exception {
+  void readmeProjectPassesItsTest(String version, String starter) throws Exception {
     Path project = ClientProgram.directory("spring");
     String pom =
         Files.readString(project.resolve("pom.xml"))
@@ -52,7 +52,7 @@ class SpringBootTest {
   }
 
   @Test
-  void sigtermFinishesARunningListener(LocalCluster cluster) throws InterruptedException {
+  void sigtermLetsARunningListenerFinish(LocalCluster cluster) throws InterruptedException {
     try (BrokerClient admin = BrokerClient.connect(address(cluster));
         ClientProgram application = start(cluster, "spring-stop")) {
       cluster.client(1).publish("spring-stop.1", "{\"millis\": 3000}");
@@ -85,7 +85,7 @@ class SpringBootTest {
   }
 
   @Test
-  void aBodyThatDoesNotFitIsADeadLetterAndHealthShowsAnEndedListener(LocalCluster cluster) {
+  void deadLettersUnreadableBodyAndReportsTerminatedListenerInHealth(LocalCluster cluster) {
     try (BrokerClient admin = BrokerClient.connect(address(cluster));
         ClientProgram application = start(cluster, "spring-health")) {
       cluster.client(1).publish("spring-health.1", "no JSON");

@@ -22,13 +22,13 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 class StartAndStopTest {
   private static final Duration REFUSAL_BOUND = Duration.ofSeconds(30);
 
-  /** The default of shutdown.timeout, and some time for the end of the JVM. */
+  /** The default shutdown.timeout, plus time for the JVM to exit. */
   private static final Duration STOP_BOUND = Duration.ofSeconds(25);
 
   @TempDir Path directory;
 
   @Test
-  void secondProcessOnTheSameDataIsRefused(LocalCluster cluster) {
+  void secondProcessOnTheSameDataIsRejected(LocalCluster cluster) {
     BrokerProcess first = cluster.node(1);
     BrokerProcess second =
         new BrokerProcess(first.place(), first.configFile(), directory.resolve("second.log"));
@@ -41,7 +41,7 @@ class StartAndStopTest {
   }
 
   @Test
-  void wrongConfigurationIsRefusedWithAllItsProblems(LocalCluster cluster) throws IOException {
+  void invalidConfigurationIsRejectedWithAllItsProblems(LocalCluster cluster) throws IOException {
     String right = Files.readString(cluster.node(1).configFile());
     String wrong =
         right
@@ -67,7 +67,7 @@ class StartAndStopTest {
   }
 
   @Test
-  void clusterToldToStopStopsInTimeAndKeepsWhatItHas(LocalCluster cluster) {
+  void gracefulShutdownFinishesInTimeAndKeepsData(LocalCluster cluster) {
     long id = cluster.client(2).publish("start-and-stop.kept", "kept");
 
     for (int n = 1; n <= cluster.size(); n++) {

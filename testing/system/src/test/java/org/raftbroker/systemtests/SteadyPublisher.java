@@ -21,8 +21,8 @@ import org.raftbroker.proto.PublishResponse;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
 /**
- * Publishes at a constant rate, no matter how fast the answers are. It publishes each body once,
- * without a key, and records the answers. Any thread may read them.
+ * Publishes at a constant rate, no matter how fast the responses are. It publishes each body once,
+ * without a key, and records the responses. Any thread may read them.
  */
 final class SteadyPublisher implements AutoCloseable {
   private static final Duration DEADLINE = Duration.ofSeconds(20);
@@ -85,9 +85,7 @@ final class SteadyPublisher implements AutoCloseable {
             });
   }
 
-  /**
-   * Returns whether a failure is a complete refusal by a rate limit, which also says when to retry.
-   */
+  /** Returns whether a failure is a well-formed rate limit error, including a retry delay. */
   private static boolean isLimit(Throwable failure) {
     Refusal refusal = Refusal.of(StatusProto.fromThrowable(failure), Status.fromThrowable(failure));
     Metadata trailers = Status.trailersFromThrowable(failure);
@@ -102,12 +100,12 @@ final class SteadyPublisher implements AutoCloseable {
     return offered.get();
   }
 
-  /** Returns how many publishes a rate limit has refused. */
+  /** Returns how many publishes a rate limit has rejected. */
   int limited() {
     return limited.get();
   }
 
-  /** Returns the acknowledged bodies so far, by id. */
+  /** Returns the acknowledged bodies so far, by ID. */
   Map<Long, String> acknowledged() {
     return acknowledged;
   }
@@ -117,7 +115,7 @@ final class SteadyPublisher implements AutoCloseable {
     return failures;
   }
 
-  /** Stops publishing, and returns when every publish is answered. */
+  /** Stops publishing, and returns when every publish has completed. */
   void stop() {
     timer.shutdown();
     Awaitility.await("every publish is answered")

@@ -21,7 +21,7 @@ import org.raftbroker.systemtests.cluster.NodePlace;
 
 /**
  * An attacker who knows the nodes' addresses and protocols tries to change the cluster or to crash
- * a node. In the past, garbage in a shard's log put the shard out of service on all nodes, a single
+ * a node. Regression test: garbage in a shard's log put the shard out of service on all nodes, a single
  * call deleted logs, and 33 bytes crashed a process.
  */
 @Tag("system")
@@ -58,7 +58,7 @@ class StrangerTest {
   }
 
   @Test
-  void noBytesChangeAnythingThroughThePortsBetweenNodes(LocalCluster cluster) throws IOException {
+  void unauthenticatedInputOnPeerPortsHasNoEffect(LocalCluster cluster) throws IOException {
     Random random = new Random(13);
     byte[] noise = new byte[10_000];
     random.nextBytes(noise);
@@ -91,7 +91,7 @@ class StrangerTest {
   }
 
   /**
-   * Sends bytes, and keeps the connection open for a while: if it closed at once, the node might
+   * Sends bytes, and keeps the connection open for a while: if it closed immediately, the node might
    * not process them.
    */
   private static void send(String host, int port, byte[] bytes) throws IOException {
@@ -100,7 +100,7 @@ class StrangerTest {
       socket.getOutputStream().write(bytes);
       InputStream in = socket.getInputStream();
       while (in.read() >= 0) {
-        // The answer does not matter.
+        // The response does not matter.
       }
     } catch (SocketTimeoutException | SocketException e) {
       // The node waits for more, or has closed the connection. Both are correct.

@@ -31,7 +31,7 @@ class SubjectsTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   @Test
-  void settingsHoldOnEveryNodeAndOutliveACrash(LocalCluster cluster) {
+  void settingsApplyOnEveryNodeAndSurviveACrash(LocalCluster cluster) {
     String subject = "subjects.settings";
     admin(cluster, 1)
         .createSubject(
@@ -69,7 +69,7 @@ class SubjectsTest {
   }
 
   @Test
-  void messagesThatWereThereBeforeAMaximumAgeWasSetGoToo(LocalCluster cluster) {
+  void maximumAgeAppliesToExistingMessages(LocalCluster cluster) {
     String subject = "subjects.age";
     for (int i = 1; i <= 5; i++) {
       publish(cluster, 1, subject, "m" + i);
@@ -117,7 +117,7 @@ class SubjectsTest {
   request.getPolicyBuilder().setSubjects(pattern).getLimitsBuilder().setMaxAgeSeconds(seconds);
   admin(cluster, 1).setRetention(request.build()); }
 
- @Test void whatIsPurgedOrDeletedIsGoneEverywhere(LocalCluster cluster) {
+ @Test void purgeAndDeleteApplyOnEveryNode(LocalCluster cluster) {
     String subject = "subjects.gone.a";
     publish(cluster, 1, "subjects.gone.b", "stays");
     for (int i = 1; i <= 5; i++) {

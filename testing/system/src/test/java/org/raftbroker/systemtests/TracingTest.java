@@ -39,11 +39,11 @@ class TracingTest {
 
   @TempDir Path directory;
 
-  /** The requests to the collector as bytes, which contain ids and names unchanged. */
+  /** The requests to the collector as bytes, which contain IDs and names unchanged. */
   private final List<String> received = new CopyOnWriteArrayList<>();
 
   @Test
-  void messageIsFollowedFromItsPublisherToASubscriberElsewhere() throws IOException {
+  void tracesAMessageFromPublisherToSubscriberOnAnotherNode() throws IOException {
     HttpServer collector = collector();
     try {
       LocalCluster cluster =

@@ -41,10 +41,7 @@ import org.raftbroker.systemtests.cluster.ClusterSpec;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * A client keeps more calls open than a node can hold in memory, and the node still serves the
- * others. In the past, calls were limited only for each connection, and the node ran out of memory.
- */
+/** A client keeps more calls open than a node can hold in memory, and the node still serves the others. Regression test: calls were limited only per connection, and the node ran out of memory. */
 @Tag("system")
 @Tag("slow")
 class UnfinishedCallsTest {
@@ -81,9 +78,9 @@ class UnfinishedCallsTest {
     }
   }
 
-  /** Each of the many connections keeps less than the other client's one publish. */
+  /** Each of the many connections retains less memory than the other client's one publish. */
   @Test
-  void callsWithoutARequestCostOnlyTheirOwnClient() throws IOException {
+  void callsWithoutARequestAffectOnlyTheirOwnClient() throws IOException {
     cluster.client(1).publish("watched", "before");
     Iterator<MessageResponse> subscription =
         cluster
@@ -102,7 +99,7 @@ class UnfinishedCallsTest {
   }
 
   @Test
-  void aWaitingByteDoesNotKeepTheBufferOfItsRead() throws IOException {
+  void bufferedByteDoesNotRetainTheWholeReadBuffer() throws IOException {
     Connection connection = connect(BrokerGrpc.getPublishMethod(), 100);
 
     for (int i = 0; i < 15_000; i++) {
@@ -119,7 +116,7 @@ class UnfinishedCallsTest {
   }
 
   @Test
-  void largeRequestsThatNeverEndAreCancelled() throws IOException {
+  void cancelsLargeIncompleteRequests() throws IOException {
     Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 40);
 
     for (int call = 0; call < 40; call++) {
@@ -134,11 +131,12 @@ class UnfinishedCallsTest {
   }
 
   @Test
-  void compressedRequestsAreNotAllInflatedAtOnce() throws IOException {
+  void compressedRequestsAreNotAllInflatedSimultaneously() throws IOException {
     Connection connection = connect(BrokerGrpc.getBroadcastMethod(), 80);
     byte[] request = compressed(LARGE);
 
-    // All in one turn of the event loop. Answered calls once kept their requests until its end.
+    // Deliver all requests in one event loop iteration. Completed calls used to retain their
+    // requests until the iteration ended.
     cluster.node(1).pause();
     for (int call = 0; call < 80; call++) {
       connection.write(DATA, END_STREAM, 2 * call + 1, request);
@@ -150,7 +148,7 @@ class UnfinishedCallsTest {
   }
 
   @Test
-  void publishStreamsWhoseAnswersAreNotReadAreCancelled() throws IOException {
+  void cancelsPublishStreamsWithUnreadResponses() throws IOException {
     Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 12);
     byte[] invalid =
         compressed(
@@ -166,7 +164,7 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /** Rejected frames kept their inflated bodies until it was their turn to be answered. */
+  /** Regression test: rejected frames retained their decompressed bodies until their response was sent. */
   @Test
   void rejectedStreamFramesFreeTheirBodies() throws IOException {
     Connection connection = connect(BrokerGrpc.getPublishStreamMethod(), 120);
@@ -184,7 +182,7 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /** All wildcard subscriptions read their own copy of a new message at the same time. */
+  /** Regression test: all wildcard subscriptions read their own copy of a new message at the same time. */
   @Test
   void deliversALargeMessageToManyWildcardSubscribers() throws IOException {
     Connection connection = subscribe("wide.>", 150);
@@ -196,9 +194,7 @@ class UnfinishedCallsTest {
     assertOthersAreServed();
   }
 
-  /**
-   * Copies beyond the connection's share of response memory were dropped, although it was reading.
-   */
+  /** Regression test: copies beyond the connection's share of response memory were dropped, although the client was reading. */
   @Test
   void deliversABroadcastToManySubscribersOfOneConnection() throws IOException {
     Connection connection = subscribe("wide", 800);
@@ -227,7 +223,7 @@ class UnfinishedCallsTest {
   }
 
   @Test
-  void requestsThatAreAnsweredNoLongerCount() throws Exception {
+  void completedRequestsReleaseTheirBudget() throws Exception {
     String address = "127.0.0.1:" + cluster.node(1).place().grpcPort();
     try (BrokerClient client = BrokerClient.builder(address).retryFor(Duration.ZERO).build();
         Publisher publisher = client.publisher()) {
@@ -248,7 +244,7 @@ class UnfinishedCallsTest {
   }
 
   private Connection connect(MethodDescriptor<?, ?> method, int calls) throws IOException {
-    // From another address than the other clients.
+    // Connect from a different address than the other clients.
     Socket socket =
         new Socket(
             InetAddress.getLoopbackAddress(),
@@ -277,7 +273,7 @@ class UnfinishedCallsTest {
         .array();
   }
 
-  /** HTTP/2 by hand: it takes no responses, so its calls stay open. Calls are numbered from 0. */
+  /** A raw HTTP/2 connection that reads no responses, so its calls stay open. Calls are numbered from 0. */
   private record Connection(DataInputStream in, DataOutputStream out) {
     void begin(MethodDescriptor<?, ?> method, int calls) throws IOException {
       out.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
@@ -308,7 +304,7 @@ class UnfinishedCallsTest {
       out.write(payload);
     }
 
-    /** Waits until the node has read all that was sent: it then answers a ping. */
+    /** Waits until the node has read everything sent so far, by waiting for a ping response. */
     void awaitRead() throws IOException {
       write(PING, 0, 0, new byte[8]);
       await(PING, new byte[8]);

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One node as an operating system process, started with the real launcher. Tests can kill, stop and
- * restart it. One thread at a time.
+ * restart it. Not thread-safe.
  */
 public final class BrokerProcess {
   private static final Duration POLL = Duration.ofMillis(50);
@@ -32,10 +32,10 @@ public final class BrokerProcess {
   private final Path configFile;
   private final Path logFile;
   private final Map<String, String> environment = new HashMap<>();
-  // Also read by the shutdown hook that ends the nodes with this JVM.
+  // Also read by the shutdown hook that kills the nodes when this JVM exits.
   private volatile @Nullable Process process;
 
-  /** Creates the node without starting it. */
+  /** The launcher of another build, if one was installed. */
   private volatile @Nullable Path launcher;
 
   public BrokerProcess(NodePlace place, Path configFile, Path logFile) {
@@ -96,12 +96,9 @@ public final class BrokerProcess {
     }
   }
 
-  /**
-   * Waits until the node reports that it is ready.
-   *
-   * @throws IllegalStateException if the process ends instead, or is not ready in time; the message
-   *     has its last log lines
-   */
+  /**  Waits until the node reports that it is ready.
+ * @throws IllegalStateException if the process exits instead, or is not ready in time; the message contains its last log lines
+ */
   public void awaitReady(Duration bound) {
     try {
       Awaitility.await(id() + " is ready")
@@ -143,7 +140,7 @@ public final class BrokerProcess {
     }
   }
 
-  /** Returns the status with which the HTTP port answers a GET; 0 if it does not answer. */
+  /** Returns the HTTP status of a GET request, or 0 if the node does not respond. */
   public int httpStatus(String path) {
     try {
       HttpURLConnection connection = connect(path);
@@ -176,10 +173,7 @@ public final class BrokerProcess {
     return connection;
   }
 
-  /**
-   * Sends SIGKILL and waits until the process has ended. Also works on a paused process. Does
-   * nothing if the process is not running.
-   */
+  /** Sends SIGKILL and waits until the process has exited. Also works on a paused process. Does nothing if the process is not running. */
   public void kill() {
     Process victim = process;
     if (victim != null) {
@@ -217,11 +211,9 @@ public final class BrokerProcess {
     }
   }
 
-  /**
-   * Waits for the process to end, and returns its exit code.
-   *
-   * @throws IllegalStateException if it still runs after {@code bound}
-   */
+  /**  Waits for the process to exit, and returns its exit code.
+ * @throws IllegalStateException if it is still running after {@code bound}
+ */
   public int awaitEnd(Duration bound) {
     try {
       if (!started().waitFor(bound.toMillis(), TimeUnit.MILLISECONDS)) {

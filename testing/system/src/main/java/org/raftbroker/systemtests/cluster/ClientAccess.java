@@ -48,7 +48,7 @@ public record ClientAccess(List<String> addresses, @Nullable Path certificates) 
         : NodeClient.credentials(certificates);
   }
 
-  /** Returns the same access with another first address, to spread clients over the nodes. */
+  /** Returns a copy with a different first address, to spread clients over the nodes. */
   public ClientAccess rotated(int distance) {
     List<String> rotated = new ArrayList<>(addresses);
     Collections.rotate(rotated, distance);

@@ -5,7 +5,7 @@ package org.raftbroker.systemtests.cluster;
  *
  * @param nodes number of nodes
  * @param shards number of Raft groups
- * @param settings further sections of the configuration file, in YAML; empty for the defaults
+ * @param settings additional sections of the configuration file, in YAML; empty for the defaults
  */
 public record ClusterSpec(int nodes, int shards, String settings) {
   /** Three nodes with default settings. */

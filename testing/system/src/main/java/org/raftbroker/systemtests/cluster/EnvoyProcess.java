@@ -25,7 +25,7 @@ import org.raftbroker.localservers.PortBlock;
 
 /**
  * A real Envoy on this machine with the configuration of {@code deploy/envoy}. Only the addresses
- * and the directories differ, and clients may use certificates. One thread.
+ * and the directories differ, and clients may use certificates. Not thread-safe.
  */
 public final class EnvoyProcess implements AutoCloseable {
   /**
@@ -108,13 +108,14 @@ public final class EnvoyProcess implements AutoCloseable {
             .redirectErrorStream(true)
             .redirectOutput(log.toFile());
     if (System.getProperty("os.name").equals("Linux")) {
-      // Its own CPU share, as in a container; otherwise it competes with every client thread.
+      // Give Envoy its own CPU share, as in a container; otherwise it competes with every client
+      // thread.
       envoy.command().add(0, "setsid");
     }
     process = envoy.start();
   }
 
-  /** Returns the program, if there is one for this machine; the first call may download it. */
+  /** Returns the Envoy binary, if there is one for this machine; the first call may download it. */
   public static Optional<Path> program() {
     String given = System.getProperty(PROGRAM, "");
     if (!given.isEmpty()) {
@@ -135,14 +136,11 @@ public final class EnvoyProcess implements AutoCloseable {
     }
   }
 
-  /**
-   * Starts an Envoy, and waits until it accepts clients.
-   *
-   * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
-   * @param changes texts in the configuration files, with their replacements
-   * @param directory an absolute path for its configuration; by default, its certificates are in
-   *     the subdirectory {@code tls}
-   */
+  /**  Starts an Envoy, and waits until it accepts clients.
+ * @param bootstrap the name of a bootstrap file in {@code deploy/envoy}
+ * @param changes string replacements for the configuration files
+ * @param directory an absolute path for its configuration; by default, its certificates are in the subdirectory {@code tls}
+ */
   public static EnvoyProcess start(
       Path program,
       String bootstrap,
@@ -187,7 +185,7 @@ public final class EnvoyProcess implements AutoCloseable {
     return "address: 127.0.0.1, port_value: " + cluster.node(n).place().grpcPort();
   }
 
-  /** Returns the changes that move an Envoy from beside node 1 to beside another node. */
+  /** Returns the configuration changes that make an Envoy the sidecar of node {@code n} instead of node 1. */
   public static Map<String, String> beside(LocalCluster cluster, int n) {
     return Map.of(OWN_NODE, atNode(cluster, n), OTHER_NODES, nodesExcept(cluster, n));
   }

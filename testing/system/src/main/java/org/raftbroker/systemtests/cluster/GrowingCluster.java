@@ -10,14 +10,9 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.raftbroker.localservers.PortBlock;
 
-/**
- * A cluster of real processes on this machine. Three nodes found it, and the others join later, a
- * few at a time: if all started at once, they would only compete for the processors. Nodes are
- * numbered from 1. One thread at a time. All processes end when the cluster is closed, or when this
- * JVM ends.
- */
+/** A cluster of real processes on this machine. Three nodes bootstrap it, and the others join later, a few at a time: if all started simultaneously, they would only compete for the CPUs. Nodes are numbered from 1. Not thread-safe. All processes are killed when the cluster is closed, or when this JVM exits. */
 public final class GrowingCluster implements AutoCloseable {
-  /** How many nodes start at the same time; also the default number of founders. */
+  /** How many nodes start at the same time; also the default number of initial members. */
   private static final int AT_A_TIME = 3;
 
   /** The number of nodes whose ports fit into one block. */
@@ -30,7 +25,7 @@ public final class GrowingCluster implements AutoCloseable {
   private final Path logs;
   private final List<PortBlock> blocks = new ArrayList<>();
   private final List<NodePlace> founders = new ArrayList<>();
-  // Also read by the shutdown hook that ends the nodes with this JVM.
+  // Also read by the shutdown hook that kills the nodes when this JVM exits.
   private final List<BrokerProcess> processes = Collections.synchronizedList(new ArrayList<>());
   private final List<NodeClient> clients = new ArrayList<>();
   private final Thread endWithThisJvm =
@@ -43,7 +38,7 @@ public final class GrowingCluster implements AutoCloseable {
   }
 
   /**
-   * Starts the founders and waits until they are ready. {@link #grow} starts the other nodes.
+   * Starts the initial members and waits until they are ready. {@link #grow} starts the other nodes.
    *
    * @param spec with at least three nodes
    * @param directory for configuration and data
@@ -53,7 +48,7 @@ public final class GrowingCluster implements AutoCloseable {
     return found(spec, AT_A_TIME, directory, logs);
   }
 
-  /** Starts the given number of founders, and waits until they are ready. */
+  /** Starts the given number of initial members, and waits until they are ready. */
   public static GrowingCluster found(ClusterSpec spec, int founders, Path directory, Path logs) {
     if (spec.nodes() < founders) {
       throw new IllegalArgumentException(
@@ -141,7 +136,7 @@ public final class GrowingCluster implements AutoCloseable {
     return new NodeClient(node(n).place());
   }
 
-  /** Returns the end of every node's log, for the message of a failure. */
+  /** Returns the tail of every node's log, for failure messages. */
   public String lastLogLines() {
     return List.copyOf(processes).stream()
         .map(process -> process.lastLogLines(40))

@@ -27,11 +27,7 @@ import org.raftbroker.proto.admin.NodeDescription;
 import org.raftbroker.proto.admin.Replica;
 import org.raftbroker.proto.admin.ShardPlacement;
 
-/**
- * A cluster of real processes on this machine, with the faults that tests cause in it. Nodes are
- * numbered from 1. One thread at a time. All processes end when the cluster is closed, or when this
- * JVM ends.
- */
+/** A cluster of real processes on this machine, with fault injection. Nodes are numbered from 1. Not thread-safe. All processes are killed when the cluster is closed, or when this JVM exits. */
 public final class LocalCluster implements AutoCloseable {
   /** How long a node may take to become ready after its start, on a busy machine. */
   public static final Duration START_BOUND = Duration.ofMinutes(2);
@@ -97,11 +93,9 @@ public final class LocalCluster implements AutoCloseable {
     return start(spec, directory, logs, UnaryOperator.identity());
   }
 
-  /**
-   * Starts nodes on the loopback interface and waits until all are ready.
-   *
-   * @param elsewhere changes the default place of a node
-   */
+  /**  Starts nodes on the loopback interface and waits until all are ready.
+ * @param elsewhere customizes each node's default {@code NodePlace}
+ */
   public static LocalCluster start(
       ClusterSpec spec, Path directory, Path logs, UnaryOperator<NodePlace> elsewhere) {
     PortBlock ports = PortBlock.reserve();
@@ -112,7 +106,7 @@ public final class LocalCluster implements AutoCloseable {
   /**
    * Starts nodes on the loopback interface and waits until all are ready.
    *
-   * @param settings further configuration sections for each node number; they follow those of
+   * @param settings additional configuration sections for each node number; they follow those of
    *     {@code spec}
    */
   public static LocalCluster startEach(
@@ -120,7 +114,7 @@ public final class LocalCluster implements AutoCloseable {
     return startEach(spec, directory, logs, UnaryOperator.identity(), settings);
   }
 
-  /** Like {@link #startEach(ClusterSpec, Path, Path, IntFunction)}, with a change to each place. */
+  /** Like {@link #startEach(ClusterSpec, Path, Path, IntFunction)}, but also customizes each {@code NodePlace}. */
   public static LocalCluster startEach(
       ClusterSpec spec,
       Path directory,
@@ -136,7 +130,7 @@ public final class LocalCluster implements AutoCloseable {
     return startBuild(launcher, spec, directory, logs, UnaryOperator.identity(), n -> "");
   }
 
-  /** Starts nodes of the given build, with a change to each place and settings for each node. */
+  /** Starts nodes of the given build, with a customized {@code NodePlace} and settings for each node. */
   public static LocalCluster startBuild(
       Path launcher,
       ClusterSpec spec,
@@ -163,7 +157,7 @@ public final class LocalCluster implements AutoCloseable {
         .toList();
   }
 
-  /** Starts nodes in the given places and waits until all are ready. */
+  /** Starts nodes with the given addresses and directories, and waits until all are ready. */
   public static LocalCluster startAt(
       List<NodePlace> places, ClusterSpec spec, Path directory, Path logs) {
     return started(new LocalCluster(spec, null, places, directory, logs, n -> spec.settings()));
@@ -196,7 +190,7 @@ public final class LocalCluster implements AutoCloseable {
     return add(UnaryOperator.identity(), "");
   }
 
-  /** Like {@link #add()}, with a change to the node's place and further configuration sections. */
+  /** Like {@link #add()}, with a customized {@code NodePlace} and additional configuration sections. */
   public int add(UnaryOperator<NodePlace> change, String settings) {
     int n = size() + 1;
     if (ports == null) {
@@ -211,7 +205,7 @@ public final class LocalCluster implements AutoCloseable {
     return n;
   }
 
-  /** Replaces a node's further configuration sections, from its next start on. */
+  /** Replaces a node's additional configuration sections, from its next start on. */
   public void configure(int n, String settings) {
     NodeConfig.write(
         node(n).configFile(),
@@ -244,10 +238,7 @@ public final class LocalCluster implements AutoCloseable {
         .describeCluster(DescribeClusterRequest.getDefaultInstance());
   }
 
-  /**
-   * Waits until the cluster map has so many active members, each shard has exactly the replicas
-   * that the map wants, and the wanted leader leads.
-   */
+  /** Waits until the cluster map has the given number of active members, each shard has exactly its assigned replicas, and the preferred leaders are elected. */
   public void awaitSpreadOver(int members) {
     Awaitility.await("every shard is where the map wants it, on " + members + " members")
         .atMost(START_BOUND)
@@ -319,7 +310,7 @@ public final class LocalCluster implements AutoCloseable {
         .describeNode(DescribeNodeRequest.getDefaultInstance());
   }
 
-  /** Returns a node's description of its replicas; empty if it does not answer. */
+  /** Returns a node's description of its replicas; empty if it does not respond. */
   public List<Replica> replicas(int n) {
     if (!node(n).isRunning()) {
       return List.of();
@@ -327,13 +318,14 @@ public final class LocalCluster implements AutoCloseable {
     try {
       return describe(n).getReplicasList();
     } catch (StatusRuntimeException silent) {
-      // It may be starting. The next question should not wait until the connection tries again.
+      // The node may be starting. Reset the connection backoff, so that the next request is not
+      // delayed.
       client(n).reconnectNow();
       return List.of();
     }
   }
 
-  /** Returns a node's description of its replica of a shard; empty as {@link #replicas} is. */
+  /** Returns a node's description of its replica of a shard; empty if {@link #replicas} does not include it. */
   public Optional<Replica> replica(int n, int shard) {
     return replicas(n).stream().filter(replica -> replica.getShard() == shard).findFirst();
   }
@@ -372,7 +364,7 @@ public final class LocalCluster implements AutoCloseable {
     return leader;
   }
 
-  /** Kills all nodes at once, so that none notices that another has gone. */
+  /** Kills all nodes simultaneously, so that no node sees another node fail. */
   public void killAll() {
     // Pause them first, so that no node sends a packet between the first and the last kill.
     processes.stream().filter(BrokerProcess::isRunning).forEach(BrokerProcess::pause);
@@ -410,7 +402,7 @@ public final class LocalCluster implements AutoCloseable {
         .until(() -> IntStream.range(0, shardsNow()).allMatch(this::isAgreed));
   }
 
-  /** Returns the number of shards, including those that splits have made. */
+  /** Returns the number of shards, including those created by splits. */
   public int shardsNow() {
     return IntStream.rangeClosed(1, size())
         .flatMap(n -> replicas(n).stream().mapToInt(replica -> replica.getShard() + 1))
@@ -428,7 +420,7 @@ public final class LocalCluster implements AutoCloseable {
             == spec.replicas();
   }
 
-  /** Returns the end of every node's log, for the message of a failure. */
+  /** Returns the tail of every node's log, for failure messages. */
   public String lastLogLines() {
     return processes.stream()
         .map(process -> process.lastLogLines(40))

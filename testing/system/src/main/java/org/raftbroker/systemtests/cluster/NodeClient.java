@@ -15,7 +15,7 @@ import org.raftbroker.proto.BrokerGrpc;
 import org.raftbroker.proto.PublishRequest;
 import org.raftbroker.proto.admin.AdminGrpc;
 
-/** A client of one node that uses only the public contract. Any thread. */
+/** A client of one node that uses only the public API. Thread-safe. */
 public final class NodeClient implements AutoCloseable {
   // A frame of SubscribeBatches may carry many messages.
   static final int MAX_INBOUND_BYTES = 64 << 20;
@@ -44,7 +44,7 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /**
-   * Creates a client whose connection buffers little, so that a slow reader has an effect at once.
+   * Creates a client whose connection buffers little, so that a slow reader has an effect immediately.
    */
   static NodeClient withSmallWindow(NodePlace place, int windowBytes) {
     return new NodeClient(place.id(), builder(place).flowControlWindow(windowBytes).build());
@@ -90,7 +90,7 @@ public final class NodeClient implements AutoCloseable {
         .withDeadlineAfter(deadline.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  /** Publishes one message without a key, and returns its id. */
+  /** Publishes one message without a key, and returns its ID. */
   public long publish(String subject, String body) {
     return broker(Duration.ofSeconds(10))
         .publish(
@@ -101,7 +101,7 @@ public final class NodeClient implements AutoCloseable {
         .getId();
   }
 
-  /** Connects at once, instead of after the delay that grew while the node was down. */
+  /** Reconnects immediately, resetting the backoff that grew while the node was down. */
   public void reconnectNow() {
     channel.resetConnectBackoff();
   }

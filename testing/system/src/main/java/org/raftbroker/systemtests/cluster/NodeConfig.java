@@ -13,8 +13,8 @@ final class NodeConfig {
   /**
    * Writes the file.
    *
-   * @param members the founders; a node that is not one of them configures its own addresses
-   * @param settings further sections, in YAML
+   * @param members the initial members; a node that is not one of them configures its own addresses
+   * @param settings additional sections, in YAML
    */
   static Path write(
       Path file, NodePlace place, List<NodePlace> members, int shards, String settings) {

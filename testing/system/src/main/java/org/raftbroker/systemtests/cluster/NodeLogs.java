@@ -1,6 +1,6 @@
 package org.raftbroker.systemtests.cluster;
 
-/** Adds the ends of the nodes' logs to another failure. It is not a failure itself. */
+/** Attaches the tails of the node logs to another exception. Does not itself indicate a failure. */
 public final class NodeLogs extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

@@ -9,7 +9,7 @@ import org.raftbroker.localservers.PortBlock;
 /**
  * The addresses and the data directory of a node.
  *
- * @param id its member id
+ * @param id its member ID
  * @param host the host name for its peers
  * @param clientHost the host name for clients; differs from {@code host} if a test cuts the two
  *     connections separately
@@ -32,7 +32,7 @@ public record NodePlace(
     commandPrefix = List.copyOf(commandPrefix);
   }
 
-  /** Creates a place whose certificates, if any, are beside its data directory. */
+  /** Creates an instance whose certificates, if any, are beside its data directory. */
   public NodePlace(
       String id,
       String host,
@@ -56,10 +56,10 @@ public record NodePlace(
         dataDirectory.resolveSibling("certs/nodes/" + id));
   }
 
-  /** The first ports are three others for each of seven nodes. */
+  /** The preceding ports are used by up to seven nodes, three ports each. */
   private static final int FIRST_GOSSIP_PORT = 21;
 
-  /** Returns the place of node {@code n} on the loopback interface. */
+  /** Returns the addresses and directory of node {@code n} on the loopback interface. */
   static NodePlace local(int n, PortBlock ports, Path directory) {
     String loopback = "127.0.0.1";
     return new NodePlace(
@@ -93,10 +93,7 @@ public record NodePlace(
         certificateDirectory);
   }
 
-  /**
-   * Returns the same place for a process in a session of its own. Linux then divides the CPUs among
-   * the nodes as it does among containers, instead of among all their threads (autogroups).
-   */
+  /** Returns a copy whose process runs in its own session. Linux then divides the CPUs among the nodes as it does among containers, instead of among all their threads (autogroups). */
   public NodePlace withOwnCpuShare() {
     return new NodePlace(
         id,
@@ -110,7 +107,7 @@ public record NodePlace(
         List.of("setsid"));
   }
 
-  /** Returns the same place for a process that may open at most so many files. */
+  /** Returns a copy whose process may open at most {@code maxFiles} files. */
   public NodePlace withFiles(int maxFiles) {
     List<String> limited =
         List.of("bash", "-c", "ulimit -n " + maxFiles + " && exec \"$0\" \"$@\"");

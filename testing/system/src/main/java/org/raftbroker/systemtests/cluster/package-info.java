@@ -1,7 +1,4 @@
-/**
- * Real nodes on this machine: ports, configuration files, processes and faults. Knows the built
- * server program and the contract for clients and operators, but nothing inside the server.
- */
+/** Real nodes on this machine: ports, configuration files, processes and faults. Depends on the server executable and the public API, but not on server internals. */
 @NullMarked
 package org.raftbroker.systemtests.cluster;
 

@@ -13,7 +13,7 @@ public enum Contender {
       "nats-default", "NATS JetStream", "default settings", "in the page cache of a majority"),
   KAFKA("kafka", "Kafka", "default settings", "in the page cache of all replicas in sync");
 
-  /** Its name on the command line. */
+  /** The system's name on the command line. */
   public final String id;
 
   final String system;
@@ -30,7 +30,7 @@ public enum Contender {
   }
 
   /**
-   * Returns the contender with this id.
+   * Returns the contender with this ID.
    *
    * @throws IllegalArgumentException if there is none
    */
@@ -45,11 +45,9 @@ public enum Contender {
                         .formatted(id, Arrays.stream(values()).map(c -> c.id).toList())));
   }
 
-  /**
-   * Installs the programs that it needs. Call this before the first {@link Turn}.
-   *
-   * @return what this machine lacks; empty if the system can be measured
-   */
+  /**  Installs the programs that the system needs. Call this before the first {@link Turn}.
+ * @return the missing prerequisite; empty if the system can be measured
+ */
   public Optional<String> prepare() throws InterruptedException {
     return switch (this) {
       case RAFTBROKER -> Optional.empty();

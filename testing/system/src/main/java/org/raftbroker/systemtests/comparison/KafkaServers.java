@@ -74,10 +74,7 @@ final class KafkaServers implements Servers {
     }
   }
 
-  /**
-   * Installs Kafka if necessary, and returns what this machine lacks for that; empty if Kafka is
-   * installed.
-   */
+  /** Installs Kafka if necessary, and returns the missing prerequisite; empty if Kafka is installed. */
   static Optional<String> prepare() throws InterruptedException {
     List<String> command =
         List.of(
@@ -205,7 +202,8 @@ final class KafkaServers implements Servers {
     List<TopicPartition> partition = List.of(new TopicPartition(TOPIC, 0));
     consumer.assign(partition);
     consumer.seekToEnd(partition);
-    long unused = consumer.position(partition.get(0)); // finds the end now, not at the first read
+    // resolves the end offset now, not at the first read
+    long unused = consumer.position(partition.get(0));
     new Thread(() -> read(consumer, subject, onMessage)).start();
     return consumer::wakeup;
   }

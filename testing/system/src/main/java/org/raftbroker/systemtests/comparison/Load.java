@@ -15,11 +15,11 @@ import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Recorder;
 import org.jspecify.annotations.Nullable;
 
-/** Runs a workload once, with one thread for each given way to publish. */
+/** Runs a workload once, with one thread per given publisher. */
 final class Load {
   static final String SUBJECTS = "comparison.";
 
-  /** Bodies are parts of random noise, so that compression does not help any system. */
+  /** Bodies are slices of random data, so that compression does not help any system. */
   private static final byte[] NOISE = new byte[1 << 20];
 
   static {
@@ -39,13 +39,10 @@ final class Load {
     this.workload = workload;
   }
 
-  /**
-   * Publishes, and starts to measure after a while.
-   *
-   * @param before how long to publish before the measurement
-   * @throws IllegalStateException if a message was not acknowledged, which makes the rate
-   *     meaningless
-   */
+  /**  Publishes, and starts measuring after a warm-up.
+ * @param before how long to publish before the measurement
+ * @throws IllegalStateException if a message was not acknowledged, which makes the rate meaningless
+ */
   Sample run(List<Servers.Publishing> ways, Duration before, Duration measured) throws Exception {
     List<Servers.Subscriber> subscribers = new ArrayList<>();
     for (int i = 0; i < workload.subscribers(); i++) {
@@ -64,7 +61,8 @@ final class Load {
     for (Thread thread : threads) {
       thread.join();
     }
-    // Only now, because the messages that were unanswered at the end may be the slowest.
+    // Collect the latencies last, because the messages that were in flight at the end may be the
+    // slowest.
     sample.micros().add(micros.getIntervalHistogram());
     subscribers.forEach(Servers.Subscriber::close);
     if (failure.get() != null) {

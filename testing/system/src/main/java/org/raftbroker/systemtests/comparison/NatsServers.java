@@ -88,10 +88,7 @@ final class NatsServers implements Servers {
     }
   }
 
-  /**
-   * Installs NATS if necessary, and returns what this machine lacks for that; empty if NATS is
-   * installed.
-   */
+  /** Installs NATS if necessary, and returns the missing prerequisite; empty if NATS is installed. */
   static Optional<String> prepare() throws InterruptedException {
     boolean isThere =
         System.getenv("NATS_SERVER") != null

@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Statistics of a process from Linux' {@code /proc}. */
+/** Process statistics from Linux's {@code /proc}. */
 final class ProcessStat {
   /** The unit of CPU times in /proc. USER_HZ is 100 on every architecture that Java supports. */
   private static final double TICKS_PER_SECOND = 100;

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/** Installs servers of other systems, once for each checkout. */
+/** Installs servers of other systems, once per checkout. */
 final class Programs {
   private static final Path SYSTEM_TESTS =
       ServerProgram.launcher().resolveSibling("../testing/system").normalize();
@@ -21,11 +21,9 @@ final class Programs {
     return SYSTEM_TESTS.resolve(inSystemTests);
   }
 
-  /**
-   * Runs a command unless its result exists.
-   *
-   * @return whether the result exists now; if not, the command has printed why
-   */
+  /**  Runs a command unless its output file exists.
+ * @return whether the file exists now; if not, the command has printed why
+ */
   static boolean install(Path result, Map<String, String> environment, List<String> command)
       throws InterruptedException {
     if (Files.exists(result)) {

@@ -67,7 +67,7 @@ final class RaftBrokerServers implements Servers {
     return (subject, body, key) -> client.publish(request(subject, body, key));
   }
 
-  /** Returns plain gRPC, because our client would move to the leader. */
+  /** Uses plain gRPC, because the Java client would switch to the leader. */
   @Override
   public Publishing callerOfOnly(int server) {
     BrokerGrpc.BrokerStub stub = BrokerGrpc.newStub(cluster.client(server + 1).channel());

@@ -16,7 +16,7 @@ public record Results(List<Turn> turns) {
     turns = List.copyOf(turns);
   }
 
-  /** Reads a file of {@link #write}, which has one line of JSON for each turn. */
+  /** Reads a file written by {@link #write}, which has one line of JSON per turn. */
   public static Results read(Path file) throws IOException {
     Gson gson = new Gson();
     try (Stream<String> lines = Files.lines(file)) {
@@ -54,12 +54,9 @@ public record Results(List<Turn> turns) {
     return contenders().containsAll(List.of(Contender.RAFTBROKER, Contender.NATS));
   }
 
-  /**
-   * Returns how many times as good RaftBroker is as the system with the same guarantees; below 1 it
-   * is worse.
-   *
-   * @return empty if one of them was not measured
-   */
+  /**  Returns RaftBroker's performance relative to the system with the same guarantees; a ratio below 1 is worse.
+ * @return empty if one of them was not measured
+ */
   OptionalDouble ratio(Row row) {
     OptionalDouble ours = median(Contender.RAFTBROKER, row);
     OptionalDouble theirs = median(Contender.NATS, row);

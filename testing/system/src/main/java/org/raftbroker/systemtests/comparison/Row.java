@@ -38,7 +38,7 @@ enum Row {
     return String.format(Locale.ROOT, format, figure);
   }
 
-  /** Returns how many times as good a figure is as another one; below 1 it is worse. */
+  /** Returns the performance of one result relative to another; a ratio below 1 is worse. */
   double ratio(double figure, double other) {
     return moreIsBetter ? figure / other : other / figure;
   }

@@ -6,7 +6,7 @@ import org.HdrHistogram.Histogram;
  * The result of one workload.
  *
  * @param micros times from when a message was due to its acknowledgement
- * @param cpuSeconds processor time of all servers
+ * @param cpuSeconds CPU time of all servers
  * @param residentBytes memory of the largest server at the end
  */
 record Sample(

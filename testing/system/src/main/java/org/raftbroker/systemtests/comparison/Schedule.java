@@ -13,26 +13,20 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.raftbroker.systemtests.comparison.Servers.Publishing;
 
-/**
- * Runs the workloads of a turn, one after the other. All times are multiples of one unit, for which
- * each closed loop is measured.
- */
+/** Runs a turn's workloads sequentially. All durations are multiples of one unit, which is the measurement time of a closed-loop workload. */
 final class Schedule {
-  /** Units of the warm-up with open loops, and again with closed loops. */
+  /** The warm-up duration in units, spent once on open-loop and once on closed-loop workloads. */
   static final int WARM_UP_UNITS = 5;
 
-  /** Units of each open loop: its slowest hundredth needs many messages. */
+  /** The duration of each open-loop workload in units. A reliable p99 needs many messages. */
   static final int STEADY_UNITS = 6;
 
   private static final int COLD_UNITS = 4;
 
-  /** How long a workload needs to reach its full rate after another one. */
+  /** How long a workload needs to reach its full rate after the previous workload. */
   private static final Duration SETTLE = Duration.ofMillis(500);
 
-  /**
-   * Workloads are measured in so many alternating slices. Otherwise, a merge of files or a slow
-   * moment of the machine would decide one row alone.
-   */
+  /** Workloads are measured in this many alternating slices. Otherwise, a compaction or a brief slowdown of the machine would skew a single row. */
   private static final int SLICES = 5;
 
   private final Servers servers;
@@ -66,11 +60,12 @@ final class Schedule {
             Workload.BODIES_16_KIB);
     warmUp(closed);
     alternate(closed, unit);
-    var unused = run(Workload.STEADY_1000, Duration.ZERO, unit); // until their files are merged
+    var unused = run(Workload.STEADY_1000, Duration.ZERO, unit); // until compaction has finished
     alternate(
         List.of(Workload.STEADY_100, Workload.STEADY_1000, Workload.STEADY_3000),
         unit.multipliedBy(STEADY_UNITS));
-    // Each of the rest leaves files to merge, so it runs in one piece and pays for them itself.
+    // The remaining workloads cause compactions, so each runs uninterrupted and bears that cost
+    // itself.
     measureLarge(directory);
     samples.put(Workload.MANY_SUBJECTS, run(Workload.MANY_SUBJECTS, unit, unit));
     if (servers.acceptsKeys()) {
@@ -147,7 +142,7 @@ final class Schedule {
     return new Load(servers, workload).run(threads, before, measured);
   }
 
-  /** Returns what each thread of the load publishes with. */
+  /** Returns one publisher per load thread. */
   private List<Publishing> connect(Workload.Way way) throws Exception {
     if (way == Workload.Way.PUBLISHER) {
       return List.of(servers.publisher());

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Processes that end when this object is closed, or when this JVM ends. */
+/** Processes that are killed when this object is closed, or when this JVM exits. */
 final class ServerProcesses implements AutoCloseable {
   // Also read by the shutdown hook.
   private final List<Process> processes = new CopyOnWriteArrayList<>();

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 interface Servers extends AutoCloseable {
   int COUNT = 3;
 
-  /** A way to publish with the system's client. */
+  /** A publisher that uses the system's client. */
   interface Publishing {
     /**
      * Publishes a message. The result completes when the system has acknowledged it.
@@ -29,18 +29,13 @@ interface Servers extends AutoCloseable {
 
   List<Long> pids();
 
-  /** Returns the way to publish many messages at once. Closed with the servers. */
+  /** Returns an asynchronous publisher for many in-flight messages. Closed with the servers. */
   Publishing publisher() throws Exception;
 
-  /**
-   * Returns the way to publish for a caller that waits for each answer. Closed with the servers.
-   */
+  /** Returns a publisher for a synchronous caller. Closed with the servers. */
   Publishing caller(int server) throws Exception;
 
-  /**
-   * Returns a caller that stays with its server, even if another one leads. Closed with the
-   * servers.
-   */
+  /** Returns a caller that stays with its server, even if another server is the leader. Closed with the servers. */
   default Publishing callerOfOnly(int server) throws Exception {
     return caller(server);
   }

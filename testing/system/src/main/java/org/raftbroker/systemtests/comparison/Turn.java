@@ -11,13 +11,11 @@ import java.util.Map;
 import org.raftbroker.bench.FsyncProbe;
 import org.raftbroker.systemtests.cluster.DirectoryTree;
 
-/**
- * One complete measurement of one system, with newly started servers.
- *
+/**  One complete measurement of one system, with newly started servers.
  * @param date in ISO format
  * @param fsyncMillis median time to write 4 KiB durably in the servers' directory
  * @param seconds how long each closed loop was measured; see {@link Schedule}
- * @param figures lacks the rows that the system or the machine has no figure for
+ * @param figures the results, omitting rows that could not be measured on this system or machine
  */
 public record Turn(
     Contender contender,
@@ -37,7 +35,7 @@ public record Turn(
       version = servers.version();
       figures.putAll(new Schedule(servers, measured).measureWarm(directory));
     }
-    // Last, when the code of the load is compiled: only the servers are cold.
+    // Run this last, when the load generator is JIT-compiled, so that only the servers are cold.
     try (Servers servers = startEmpty(contender, directory)) {
       figures.putAll(new Schedule(servers, measured).measureCold());
     }

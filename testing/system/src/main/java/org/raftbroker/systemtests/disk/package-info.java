@@ -1,4 +1,4 @@
-/** Disks with faults: they lose what was not fsynced, or return other bits than were written. */
+/** Disk fault injection: loss of data that was not fsynced, and bit flips. */
 @NullMarked
 package org.raftbroker.systemtests.disk;
 

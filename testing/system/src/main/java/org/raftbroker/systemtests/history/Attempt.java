@@ -60,7 +60,7 @@ public final class Attempt {
     return outcome == OPEN;
   }
 
-  /** Returns the acknowledged id; 0 if the attempt was not acknowledged. */
+  /** Returns the acknowledged ID; 0 if the attempt was not acknowledged. */
   long acknowledgedId() {
     return outcome instanceof Outcome.Acknowledged acknowledged ? acknowledged.id() : 0;
   }
@@ -69,7 +69,7 @@ public final class Attempt {
     return outcome instanceof Outcome.Acknowledged;
   }
 
-  /** Returns whether the broker may have done it although the client has no answer. */
+  /** Returns whether the call may have taken effect although the client received no response. */
   boolean isUncertain() {
     return outcome instanceof Outcome.Open || outcome instanceof Outcome.Unknown;
   }
@@ -78,7 +78,7 @@ public final class Attempt {
     return invokedAtNanos;
   }
 
-  /** Returns the end of the call; {@link Long#MAX_VALUE} while it is open. */
+  /** Returns the end time of the call; {@link Long#MAX_VALUE} while it is open. */
   long endedAtNanos() {
     return endedAtNanos;
   }

@@ -6,7 +6,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Keeps one copy of each body in a history. A message that comes back unchanged from three nodes
- * and ten subscribers therefore costs no more memory. Any thread.
+ * and ten subscribers therefore costs no more memory. Thread-safe.
  */
 final class Bodies {
   private static final int SHOWN_BYTES = 24;
@@ -26,7 +26,7 @@ final class Bodies {
     }
   }
 
-  /** Returns the kept copy of an equal body, or the body itself if there is none. */
+  /** Returns the interned copy of an equal body, or the body itself if there is none. */
   ByteString kept(ByteString body) {
     return known.getOrDefault(body, body);
   }

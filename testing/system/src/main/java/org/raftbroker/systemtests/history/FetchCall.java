@@ -1,9 +1,9 @@
 package org.raftbroker.systemtests.history;
 
 /**
- * One Fetch and its answer.
+ * One Fetch and its response.
  *
- * @param endedAtNanos when the answer arrived
+ * @param endedAtNanos when the response arrived
  */
 public record FetchCall(
     String node,
@@ -13,7 +13,7 @@ public record FetchCall(
     long endedAtNanos,
     FetchCall.Answer answer) {
 
-  /** The answer to a Fetch. */
+  /** The response to a Fetch. */
   public sealed interface Answer {}
 
   /** The message. */
@@ -26,6 +26,6 @@ public record FetchCall(
    */
   public record Absent(String reason) implements Answer {}
 
-  /** An answer that says nothing about the message. */
+  /** A response that says nothing about the message. */
   public record Failed(String status) implements Answer {}
 }

@@ -1,32 +1,32 @@
 package org.raftbroker.systemtests.history;
 
-/** A broken promise. */
+/** A violated guarantee. */
 public record Finding(Finding.Kind kind, String subject, String what) {
-  /** The kinds of broken promises. */
+  /** The kinds of violated guarantees. */
   public enum Kind {
     /** A node lacks an acknowledged or delivered message. */
     LOST,
-    /** A message was acknowledged, delivered or read with other content than was published. */
+    /** A message was acknowledged, delivered or read with different content than was published. */
     ALTERED,
     /** A message is stored more often than it was published. */
     DUPLICATED,
-    /** Ids do not follow the order of calls, or of a publish stream. */
+    /** IDs do not follow the order of calls, or of a publish stream. */
     REORDERED,
-    /** A stored message was never published, or its publish was refused. */
+    /** A stored message was never published, or its publish was rejected. */
     INVENTED,
-    /** One id was given twice. */
+    /** An ID was assigned twice. */
     ID_REUSED,
-    /** An id has neither a message nor a reservation. */
+    /** An ID has neither a message nor a reservation. */
     ID_SKIPPED,
     /** Two nodes hold different content. */
     DIVERGED,
-    /** Ids, previous ids, times or checksums of a node's messages do not form a chain. */
+    /** IDs, previous IDs, times or checksums of a node's messages do not form a chain. */
     CHAIN_BROKEN,
     /** A subscription skipped a message. */
     STREAM_GAP,
     /** A subscription delivered a message twice. */
     STREAM_DUPLICATE,
-    /** A subscription delivered a lower id after a higher one. */
+    /** A subscription delivered a lower ID after a higher one. */
     STREAM_REORDERED,
     /** A subscription delivered a message from before its start. */
     STREAM_UNASKED,

@@ -7,10 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/**
- * Collects the findings of all checks. Each finding appears once, even if several nodes show it,
- * and the number shown of each kind is limited.
- */
+/** Collects the findings of all checks. Each finding appears once, even if several nodes show it, and the number shown per kind is limited. */
 final class Findings {
   static final int SHOWN_OF_A_KIND = 20;
 
@@ -24,7 +21,7 @@ final class Findings {
   /**
    * Adds a finding, unless it is known already.
    *
-   * @param about distinguishes this finding from others of its kind and subject, such as the id
+   * @param about distinguishes this finding from others of its kind and subject, such as the ID
    */
   void add(Finding.Kind kind, String subject, Object about, String what) {
     if (!seen.add(kind + "\0" + subject + "\0" + about)) {

@@ -41,13 +41,13 @@ public final class NodeLog {
     return idsByBody.getOrDefault(body, List.of());
   }
 
-  /** Returns the first message at or after an id; null if there is none. */
+  /** Returns the first message at or after an ID; null if there is none. */
   @Nullable Received firstAtOrAfter(long id) {
     Map.Entry<Long, Received> entry = messageById.ceilingEntry(id);
     return entry == null ? null : entry.getValue();
   }
 
-  /** Returns the last id; 0 if there are no messages. */
+  /** Returns the last ID; 0 if there are no messages. */
   long lastId() {
     return messageById.isEmpty() ? 0 : messageById.lastKey();
   }

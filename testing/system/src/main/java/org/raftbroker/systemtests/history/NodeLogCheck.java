@@ -6,7 +6,7 @@ import java.util.TreeSet;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** Checks that the messages of each node form a chain, and that all nodes have the same ones. */
+/** Checks that the messages of each node form a chain, and that all nodes have the same messages. */
 final class NodeLogCheck {
   private NodeLogCheck() {}
 
@@ -47,7 +47,7 @@ final class NodeLogCheck {
     }
   }
 
-  /** Computes the checksum as the contract defines it at {@code MessageResponse.checksum}. */
+  /** Computes the checksum as defined by {@code MessageResponse.checksum}. */
   static int checksum(int previous, long id, ByteString body) {
     CRC32C crc = new CRC32C();
     crc.update(ByteBuffer.allocate(12).putInt(previous).putLong(id).flip());

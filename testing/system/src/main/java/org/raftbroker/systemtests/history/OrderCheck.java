@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Checks the order of ids. If one call was acknowledged before another began, it has the lower id.
- * On a publish stream, a later message has the higher id.
+ * Checks the order of IDs. If one call was acknowledged before another began, it has the lower ID.
+ * On a publish stream, a later message has the higher ID.
  */
 final class OrderCheck {
   private OrderCheck() {}
@@ -19,7 +19,7 @@ final class OrderCheck {
     checkStreams(history, findings);
   }
 
-  /** An id, and the time range in which the broker gave it. */
+  /** An ID, and the time range in which the broker assigned it. */
   private record Given(long id, long notBeforeNanos, long notAfterNanos) {}
 
   private static void checkTime(SubjectHistory history, Findings findings) {
@@ -46,7 +46,7 @@ final class OrderCheck {
     }
   }
 
-  /** Returns the ids in rising order. */
+  /** Returns the IDs in ascending order. */
   private static List<Given> given(SubjectHistory history) {
     Map<ByteString, Publish> publishByBody = new HashMap<>();
     history.publishes().forEach(p -> publishByBody.put(p.body(), p));
@@ -85,7 +85,7 @@ final class OrderCheck {
       if (publish.attempts().isEmpty()) {
         continue;
       }
-      // Check first attempts only: a later one may return the id of an earlier one.
+      // Check first attempts only: a retry may return the ID of an earlier attempt.
       Attempt attempt = publish.attempts().get(0);
       String stream = attempt.stream();
       if (stream == null || !attempt.isAcknowledged()) {

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.SortedMap;
 
 /**
- * The part of a history that concerns one subject. Ids of different subjects are independent, so
+ * The part of a history that concerns one subject. IDs of different subjects are independent, so
  * each subject is checked alone.
  */
 record SubjectHistory(
@@ -15,10 +15,7 @@ record SubjectHistory(
     List<FetchCall> fetches,
     SortedMap<String, NodeLog> logByNode) {
 
-  /**
-   * Returns the content with which subscriptions and fetches are compared. Any node's content will
-   * do: differences between nodes are findings of another check.
-   */
+  /** Returns the content with which subscriptions and fetches are compared. Any node's content will do: differences between nodes are reported by another check. */
   NodeLog anyLog() {
     return logByNode.values().iterator().next();
   }

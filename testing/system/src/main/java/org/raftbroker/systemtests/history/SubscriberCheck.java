@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Set;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/** Checks that each subscriber received all messages from its start on, in order, once. */
+/** Checks that each subscriber received all messages from its start on, in order and exactly once. */
 final class SubscriberCheck {
   private final SubjectHistory history;
   private final NodeLog log;
@@ -107,7 +107,7 @@ final class SubscriberCheck {
   }
 
   /**
-   * Returns the lowest id that the subscriber must receive; {@link Long#MAX_VALUE} if there is
+   * Returns the lowest ID that the subscriber must receive; {@link Long#MAX_VALUE} if there is
    * none.
    */
   private long owedFrom(SubscriberRecord subscriber) {
@@ -122,7 +122,7 @@ final class SubscriberCheck {
         .orElse(Long.MAX_VALUE);
   }
 
-  /** Returns the lowest id that the subscriber may receive. */
+  /** Returns the lowest ID that the subscriber may receive. */
   private long askedFrom(SubscriberRecord subscriber) {
     if (subscriber.begin() instanceof Begin.FromId from) {
       return from.id();

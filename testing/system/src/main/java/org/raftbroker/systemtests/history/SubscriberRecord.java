@@ -10,11 +10,11 @@ import java.util.List;
 public final class SubscriberRecord {
   /** The requested start of the subscription. */
   public sealed interface Begin {
-    /** Starts with the first message after the subscription is in place. */
+    /** Starts with the first message after the subscription is established. */
     record New() implements Begin {}
 
     /**
-     * Starts with the first message at or after an id. 1 is the earliest, as nothing here expires.
+     * Starts with the first message at or after an ID. 1 is the earliest, as nothing here expires.
      */
     record FromId(long id) implements Begin {}
   }
@@ -56,15 +56,12 @@ public final class SubscriberRecord {
     deliveries.add(message);
   }
 
-  /**
-   * Records that the subscriber was still connected after the last publish on its subject, and had
-   * enough time to receive it. From now on, a missing end counts as a gap.
-   */
+  /** Records that the subscriber was still connected after the last publish on its subject, and had enough time to receive it. From now on, missing trailing messages count as a gap. */
   public synchronized void owedAll() {
     owedAll = true;
   }
 
-  /** Returns the id to resume from; 0 if nothing was delivered yet. */
+  /** Returns the ID to resume from; 0 if nothing was delivered yet. */
   public synchronized long nextId() {
     return deliveries.isEmpty() ? 0 : deliveries.get(deliveries.size() - 1).id() + 1;
   }

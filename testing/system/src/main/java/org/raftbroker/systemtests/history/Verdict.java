@@ -4,13 +4,11 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/**
- * The result of checking a history.
- *
- * @param findings broken promises, at most {@value Findings#SHOWN_OF_A_KIND} of a kind
+/**  The result of checking a history.
+ * @param findings violated guarantees, at most {@value Findings#SHOWN_OF_A_KIND} per kind
  * @param countByKind how many there are of each kind, shown or not
  * @param acknowledged publishes with at least one acknowledgement
- * @param uncertain publishes that ended without a definite answer
+ * @param uncertain publishes that ended without a definite outcome
  * @param delivered messages delivered to subscribers
  * @param fetched fetches that returned a message
  */

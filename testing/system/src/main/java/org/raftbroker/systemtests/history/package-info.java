@@ -1,8 +1,4 @@
-/**
- * Records what clients asked of a cluster and which answers they got. {@code HistoryChecker}
- * decides whether the broker kept its promises. Knows the wire form of a message; no processes,
- * channels or clocks: callers pass the time in.
- */
+/** Records client requests and their responses. {@code HistoryChecker} checks the history against the broker's guarantees. Depends on the message wire format, but not on processes, channels or clocks; callers pass in the time. */
 @NullMarked
 package org.raftbroker.systemtests.history;
 

@@ -7,16 +7,13 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.raftbroker.client.BrokerClient;
 
-/** Publishes at fixed intervals, however slow the answers are. */
+/** Publishes at fixed intervals, however slow the responses are. */
 public final class EvenPublishes {
   private static final ByteString BODY = ByteString.copyFrom(new byte[256]);
 
   private EvenPublishes() {}
 
-  /**
-   * Blocks while it sends, and passes on each publish's latency in nanoseconds. The latency counts
-   * from the planned time, so that a late start does not hide a delay.
-   */
+  /** Blocks while it sends, and reports each publish's latency in nanoseconds. The latency is measured from the scheduled time, so that a late start does not hide a delay. */
   public static void send(
       BrokerClient client,
       String subject,

@@ -18,7 +18,7 @@ public final class FinalRead {
   private FinalRead() {}
 
   /**
-   * Reads up to the message with id {@code lastId}, and adds all messages to the history. Waits if
+   * Reads up to the message with ID {@code lastId}, and adds all messages to the history. Waits if
    * the node does not have them yet.
    *
    * @throws IllegalStateException if that takes longer than {@code bound}

@@ -16,10 +16,7 @@ import java.util.concurrent.CompletionException;
 import org.raftbroker.client.BrokerClient;
 import org.raftbroker.client.BrokerClientException;
 
-/**
- * A publisher that ignores its quota. It has its own JVM, so that its garbage and its threads do
- * not delay the client that is measured. The process ends with its standard input. One thread.
- */
+/** A publisher that ignores its quota. It has its own JVM, so that its garbage collection and its threads do not delay the client that is measured. The process exits when stdin is closed. Not thread-safe. */
 public final class GreedyTenant implements AutoCloseable {
   private final Writer orders;
   private final BufferedReader reports;
@@ -41,13 +38,13 @@ public final class GreedyTenant implements AutoCloseable {
     reports = process.inputReader(UTF_8);
   }
 
-  /** Makes it publish for a while, and returns at once. */
+  /** Tells the process to publish for the given time, and returns immediately. */
   public void begin(int perSecond, int seconds) throws IOException {
     orders.write(perSecond + " " + seconds + "\n");
     orders.flush();
   }
 
-  /** Waits for the end of what was begun, and returns how many messages the node accepted. */
+  /** Waits until publishing has finished, and returns how many messages the node accepted. */
   public long awaitAccepted() throws IOException {
     String report = reports.readLine();
     if (report == null) {
@@ -61,12 +58,13 @@ public final class GreedyTenant implements AutoCloseable {
     orders.close();
   }
 
-  /** Follows the orders on its standard input. */
+  /** Executes the commands on standard input. */
   public static void main(String[] args) throws IOException {
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     try (BrokerClient patient = BrokerClient.connect(args[0])) {
       patient.publish(args[1], ByteString.EMPTY).join(); // a new JVM may need seconds to connect
-      // Without retries, the node gets exactly the ordered rate, and no turn spills into the next.
+      // Without retries, the node gets exactly the requested rate, and no turn spills into the
+      // next.
       BrokerClient client = patient.withRetryFor(Duration.ZERO);
       for (String order = in.readLine(); order != null; order = in.readLine()) {
         String[] words = order.split(" ", -1);
@@ -84,7 +82,7 @@ public final class GreedyTenant implements AutoCloseable {
     }
   }
 
-  /** Returns false for a refusal by the quota, and throws any other failure. */
+  /** Returns false for a quota error, and throws any other failure. */
   private static boolean refused(Throwable failure) {
     if (failure.getCause() instanceof BrokerClientException refusal
         && refusal.reason().equals("QUOTA_EXCEEDED")) {

@@ -51,7 +51,7 @@ public final class Load implements AutoCloseable {
     this.random = new Random(seed);
   }
 
-  /** Starts all subscriptions, and the other clients once the subscriptions are in place. */
+  /** Starts all subscriptions, and the other clients once the subscriptions are established. */
   public static Load start(LoadPlan plan, List<NodeClient> nodes, long seed) {
     Load load = new Load(plan, nodes, seed);
     try {
@@ -185,10 +185,7 @@ public final class Load implements AutoCloseable {
     return progress.retryCount();
   }
 
-  /**
-   * Returns the subscribers that do not reconnect and have lost their stream. Each name contains
-   * the node's.
-   */
+  /** Returns the subscribers that do not reconnect and have lost their stream. Each name contains the node's name. */
   public List<String> subscribersBrokenOff() {
     return subscribers.stream()
         .filter(subscriber -> !subscriber.isAlive())
@@ -207,7 +204,7 @@ public final class Load implements AutoCloseable {
     return history.slowestPublishes(most);
   }
 
-  /** Waits until so many more publishes are acknowledged, while the clients continue. */
+  /** Waits until the given number of additional publishes are acknowledged, while the clients continue. */
   public void awaitAcknowledged(long more, Duration bound) {
     long target = acknowledged() + more;
     Awaitility.await(more + " more acknowledged publishes")
@@ -237,12 +234,9 @@ public final class Load implements AutoCloseable {
     }
   }
 
-  /**
-   * Stops the load, waits until every connected subscriber has the last message, reads every
-   * subject from every node, and checks the history. All nodes must be running.
-   *
-   * @param bound for each step
-   */
+  /**  Stops the load, waits until every connected subscriber has the last message, reads every subject from every node, and checks the history. All nodes must be running.
+ * @param bound the timeout for each step
+ */
   public Verdict settle(Duration bound) throws InterruptedException {
     stop();
     for (String subject : plan.subjects()) {
@@ -252,7 +246,7 @@ public final class Load implements AutoCloseable {
           subscriber.speedUp();
           if (subscriber.isAlive()) {
             subscriber.awaitId(lastId, bound);
-            // Even if the message did not arrive: then the checker reports a gap.
+            // Do this even if the message did not arrive, so that the checker reports a gap.
             subscriber.record().owedAll();
           }
         }

@@ -3,7 +3,7 @@ package org.raftbroker.systemtests.load;
 import java.util.List;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** The nodes that a client uses: its own first, then the next. Immutable. */
+/** The nodes that a client uses, starting with its home node. Immutable. */
 record Nodes(List<NodeClient> clients) {
   Nodes {
     clients = List.copyOf(clients);
@@ -13,11 +13,9 @@ record Nodes(List<NodeClient> clients) {
     return clients.size();
   }
 
-  /**
-   * Returns the node for a turn.
-   *
-   * @param turn any number from 0 on; consecutive turns are different nodes
-   */
+  /**  Returns the node for a turn.
+ * @param turn any non-negative number; consecutive turns map to different nodes
+ */
   NodeClient at(int turn) {
     return clients.get(Math.floorMod(turn, clients.size()));
   }

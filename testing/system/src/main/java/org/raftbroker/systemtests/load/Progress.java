@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The state that the clients of a load share: when to stop, how much is done, and what went wrong.
- * Any thread.
+ * Thread-safe.
  */
 final class Progress {
   private final AtomicLong acknowledged = new AtomicLong();
@@ -35,7 +35,7 @@ final class Progress {
     retries.incrementAndGet();
   }
 
-  /** Records an exception that no client expects: a defect of the tests. */
+  /** Records an unexpected exception, which indicates a bug in the tests. */
   void defect(Throwable failure) {
     defects.add(failure);
   }

@@ -5,8 +5,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acknowledged messages that fetchers can ask for: the newest, and a sample of older ones. Any
- * thread.
+ * Acknowledged messages that fetchers can ask for: the newest, and a sample of older ones. Thread-safe.
  */
 final class RecentIds {
   private static final int SIZE = 512;
@@ -24,7 +23,7 @@ final class RecentIds {
     slots.set((int) (id * 31 + subject.hashCode() & SIZE - 1), one);
   }
 
-  /** Returns the newest message in half of all cases, because a follower may not have it yet. */
+  /** Returns the newest message half of the time, because a follower may not have it yet. */
   @Nullable Acknowledged pick(Random random) {
     return random.nextBoolean() ? newest : slots.get(random.nextInt(SIZE));
   }

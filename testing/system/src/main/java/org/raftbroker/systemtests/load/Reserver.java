@@ -7,7 +7,7 @@ import org.raftbroker.proto.IncIdxRequest;
 import org.raftbroker.systemtests.history.History;
 import org.raftbroker.systemtests.history.Reservation;
 
-/** Reserves a few ids at a time, at any node. Runs on its own thread. */
+/** Reserves a few IDs at a time, at any node. Runs on its own thread. */
 final class Reserver implements Runnable {
   private static final int MOST_AT_ONCE = 5;
 
@@ -51,7 +51,7 @@ final class Reserver implements Runnable {
                 .getNewIdx();
         reservation.attempt().acknowledged(last, System.nanoTime());
       } catch (StatusRuntimeException e) {
-        // Never retry: a reservation has no key, so a second call would reserve more ids.
+        // Never retry: a reservation has no key, so a second call would reserve more IDs.
         Retry.recordAndAskForMore(reservation.attempt(), e.getStatus(), System.nanoTime());
       }
     }

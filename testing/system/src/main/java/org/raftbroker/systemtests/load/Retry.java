@@ -5,7 +5,7 @@ import java.nio.channels.ClosedChannelException;
 import java.time.Duration;
 import org.raftbroker.systemtests.history.Attempt;
 
-/** How publishers handle failed attempts, as the contract recommends. */
+/** How publishers handle failed attempts, as the API contract recommends. */
 public final class Retry {
   /** The deadline of one call. Longer than an election, so that most calls survive one. */
   static final Duration CALL_DEADLINE = Duration.ofSeconds(4);

@@ -19,13 +19,9 @@ import org.raftbroker.systemtests.history.Attempt;
 import org.raftbroker.systemtests.history.History;
 import org.raftbroker.systemtests.history.Publish;
 
-/**
- * Publishes over one PublishStream at a time, with a limited number of unanswered messages. When a
- * stream breaks or stops answering, it opens another one at the next node. There it first repeats
- * the unacknowledged messages, in order and with their keys. Runs on its own thread.
- */
+/** Publishes over one PublishStream at a time, with a limited number of in-flight messages. When a stream breaks or stops responding, it opens a new stream to the next node. There it first resends the unacknowledged messages, in order and with their keys. Runs on its own thread. */
 final class StreamPublisher implements Runnable {
-  /** Most messages in a request frame. */
+  /** Maximum number of messages in a request frame. */
   static final int MAX_FRAME = 8;
 
   private static final int WINDOW = 64;
@@ -103,7 +99,7 @@ final class StreamPublisher implements Runnable {
   }
 
   /**
-   * One stream. The publisher's thread sends, and gRPC's threads receive the answers; the lock of
+   * One stream. The publisher's thread sends, and gRPC's threads receive the responses; the lock of
    * this object guards everything.
    */
   private final class Stream implements StreamObserver<PublishStreamResponse> {
@@ -156,16 +152,13 @@ final class StreamPublisher implements Runnable {
       return requests;
     }
 
-    /**
-     * Waits until the window has room for another frame. Returns false if the stream has ended, has
-     * been silent for too long, or has refused a message, which must be repeated first.
-     */
+    /** Waits until the window has room for another frame. Returns false if the stream has ended, has been silent for too long, or has rejected a message, which must be retried first. */
     synchronized boolean awaitRoom() {
       return awaitAtMost(WINDOW - MAX_FRAME) && !ended && failed.isEmpty();
     }
 
     /**
-     * Half-closes the stream, waits for the answers, and returns whether any message was
+     * Half-closes the stream, waits for the responses, and returns whether any message was
      * acknowledged.
      */
     synchronized boolean awaitEnd() {
@@ -234,7 +227,7 @@ final class StreamPublisher implements Runnable {
 
     @Override
     public synchronized void onCompleted() {
-      // The contract does not allow a stream to complete with unanswered messages.
+      // The API contract does not allow a stream to complete with in-flight messages.
       fail(Status.UNKNOWN.withDescription("stream completed without answering all"));
     }
 

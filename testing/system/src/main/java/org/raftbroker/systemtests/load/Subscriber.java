@@ -76,7 +76,7 @@ public final class Subscriber implements AutoCloseable {
     return new Subscriber(nodes, home, true, pause, record, history, timer);
   }
 
-  /** Sends the Subscribe. */
+  /** Starts the Subscribe call. */
   public synchronized void start() {
     if (closed) {
       return;
@@ -107,7 +107,7 @@ public final class Subscriber implements AutoCloseable {
     return connection != null && connection.confirmed;
   }
 
-  /** Returns whether it is connected, or will reconnect. */
+  /** Returns whether the subscriber is connected, or will reconnect. */
   synchronized boolean isAlive() {
     return !closed && (resuming || connection != null);
   }
@@ -117,7 +117,7 @@ public final class Subscriber implements AutoCloseable {
     return lastEnd;
   }
 
-  /** Makes it read at full speed from now on. */
+  /** Makes the subscriber read at full speed from now on. */
   public synchronized void speedUp() {
     pause = Duration.ZERO;
     if (connection != null) {
@@ -125,10 +125,7 @@ public final class Subscriber implements AutoCloseable {
     }
   }
 
-  /**
-   * Waits until it has received a message with at least this id. Returns false if that takes longer
-   * than {@code bound}.
-   */
+  /** Waits until the subscriber has received a message with at least this ID. Returns false if that takes longer than {@code bound}. */
   public synchronized boolean awaitId(long id, Duration bound) throws InterruptedException {
     long end = System.nanoTime() + bound.toNanos();
     for (long left = bound.toNanos();

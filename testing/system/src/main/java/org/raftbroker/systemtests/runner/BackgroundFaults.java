@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 
-/** Faults of workers and databases. Each method is a {@link Step.Action}. */
+/** Worker and database faults. Each method is a {@link Step.Action}. */
 final class BackgroundFaults {
   private static final Duration OUTAGE = Duration.ofSeconds(8);
 

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Random;
 import org.raftbroker.systemtests.cluster.BrokerProcess;
 
-/** Faults of broker processes. Each method is a {@link Step.Action}. */
+/** Broker process faults. Each method is a {@link Step.Action}. */
 final class BrokerFaults {
   private static final int MIN_OUTAGE_MILLIS = 500;
   private static final int MAX_OUTAGE_MILLIS = 2_000;

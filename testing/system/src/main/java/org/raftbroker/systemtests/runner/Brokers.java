@@ -24,7 +24,7 @@ import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodePlace;
 import org.raftbroker.systemtests.cluster.ServerProgram;
 
-/** The broker nodes of a testbed, with their disks and their release. One thread at a time. */
+/** The broker nodes of a testbed, with their disks and their release. Not thread-safe. */
 final class Brokers {
   private static final int INITIAL_NODES = 3;
   private static final int SMALL_DISK_MIB = 1024;
@@ -183,7 +183,7 @@ final class Brokers {
     return all().stream().flatMap(n -> cluster.replicas(n).stream()).toList();
   }
 
-  /** Returns the log lines about quarantined replicas. No fault of the runner justifies one. */
+  /** Returns the log lines about quarantined replicas. No injected fault should cause a quarantine. */
   List<String> quarantines() {
     return all().stream()
         .flatMap(

@@ -13,7 +13,7 @@ import org.raftbroker.localservers.LocalPostgres;
 import org.raftbroker.localservers.PortBlock;
 
 /**
- * A Cassandra cluster, and a PostgreSQL primary with an asynchronous standby. One thread at a time.
+ * A Cassandra cluster, and a PostgreSQL primary with an asynchronous standby. Not thread-safe.
  */
 final class Databases {
   private static final String SETTINGS =

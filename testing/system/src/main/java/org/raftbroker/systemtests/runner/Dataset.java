@@ -14,7 +14,7 @@ import org.raftbroker.client.Publisher;
  * prefix.
  */
 record Dataset(String prefix, int subjects, int messages, int bodyBytes) {
-  /** For a background task to process a whole dataset. */
+  /** The time allowed for a background task to process a whole dataset. */
   static final Duration TIMEOUT = Duration.ofMinutes(15);
 
   String subject(int message) {

@@ -38,11 +38,7 @@ import org.raftbroker.systemtests.original.BrokerGrpc;
 import org.raftbroker.systemtests.original.FetchRequest;
 import org.raftbroker.systemtests.original.PublishRequest;
 
-/**
- * Causes a disaster, and recovers with the commands of docs/operations/disaster-recovery.md.
- * Afterwards, a client of the original int32 contract must publish and fetch, a worker must resume,
- * and no ID may have two bodies.
- */
+/** Causes a disaster, and recovers with the commands of docs/operations/disaster-recovery.md. Afterwards, a client of the original int32 API must publish and fetch, a worker must resume, and no ID may be reused. */
 final class DisasterRecovery {
   private static final String GROUP = "recovered";
   private static final String LATE_GROUP = "late";
@@ -138,7 +134,7 @@ final class DisasterRecovery {
     }
   }
 
-  /** Loses two disks of one shard. The third replica misses the last messages. */
+  /** Destroys two disks of one shard. The third replica misses the last messages. */
   private void loseQuorum() throws IOException, InterruptedException {
     testbed.brokerctl().run("backup", "create", backups);
     List<Integer> holders = testbed.brokers().holdersOf(random.nextInt(cluster.shardsNow()));
@@ -321,7 +317,8 @@ final class DisasterRecovery {
               "message %s of %s was \"%s\", and is now %s"
                   .formatted(key.getId(), key.getSubject(), body, found));
         });
-    testbed.brokerctl().run("verify", EVENTS.get(0)); // a replay has no message of the lost history
+    // a replay contains no messages from the lost history
+    testbed.brokerctl().run("verify", EVENTS.get(0));
   }
 
   /** Also publishes to a subject that the recovered state may not know. */

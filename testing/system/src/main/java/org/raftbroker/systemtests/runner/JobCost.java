@@ -10,7 +10,7 @@ import org.raftbroker.proto.admin.RetentionPolicy;
 
 /**
  * Compares the cost of jobs with one subject each, from the publish until the subject is forgotten.
- * One thread.
+ * Not thread-safe.
  */
 final class JobCost {
   /** Also the idempotency window, so it must exceed the time until a publish is retried. */

@@ -14,7 +14,7 @@ import org.raftbroker.systemtests.soak.Resource;
 import org.raftbroker.systemtests.soak.Samples;
 import org.raftbroker.systemtests.soak.SoakChart;
 
-/** Samples the resources of the nodes, and fails the run if one grows. One thread at a time. */
+/** Samples the nodes' resource usage, and fails the run if usage grows. Not thread-safe. */
 final class LeakCheck {
   private static final double MIB = 1 << 20;
 

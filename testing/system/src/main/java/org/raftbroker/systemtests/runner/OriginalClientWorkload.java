@@ -23,7 +23,7 @@ import org.raftbroker.systemtests.original.PublishRequest;
 import org.raftbroker.systemtests.original.SubscribeRequest;
 
 /**
- * A client generated from the original contract: int32 IDs, no idempotency keys, and subscriptions
+ * A client generated from the original API: int32 IDs, no idempotency keys, and subscriptions
  * that cannot resume. It never retries a publish, and subscribes again when its stream breaks.
  */
 final class OriginalClientWorkload implements Workload {
@@ -41,7 +41,7 @@ final class OriginalClientWorkload implements Workload {
   private volatile boolean stopped;
   private volatile boolean subscribed;
 
-  // Only touched by the thread of `calls`, and by verify() after that has ended.
+  // Accessed only by the `calls` thread, and by verify() after that thread has exited.
   private int sent;
   private int turn;
 

@@ -3,10 +3,8 @@ package org.raftbroker.systemtests.runner;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * A way in which the power of a node can fail.
- *
- * @param duringFsync whether it fails during an fsync
+/**  A power failure scenario.
+ * @param duringFsync whether the power fails during an fsync
  * @param everywhere whether the power of all other nodes fails at the same time
  */
 record PowerCut(PowerCut.Moment moment, boolean duringFsync, boolean everywhere) {

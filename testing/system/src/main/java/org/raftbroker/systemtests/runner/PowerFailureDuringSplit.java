@@ -11,7 +11,7 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
 import org.raftbroker.systemtests.cluster.LocalCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/** Doubles the shards, and cuts the power during the split of each shard. */
+/** Doubles the shard count, and cuts the power during the split of each shard. */
 final class PowerFailureDuringSplit implements Step.Action {
   /** A phase may be over before the power failure is armed. */
   private static final Duration PHASE_BOUND = Duration.ofSeconds(20);
@@ -89,7 +89,7 @@ final class PowerFailureDuringSplit implements Step.Action {
     if (isFirst) {
       testbed.brokers().requestSplit(2 * shards);
     } else {
-      // The next split of a doubling begins by itself, as soon as all nodes are back.
+      // The next split starts automatically as soon as all nodes are back.
       testbed.brokers().all().stream()
           .map(cluster::node)
           .filter(node -> !node.isRunning())

@@ -18,7 +18,7 @@ import org.raftbroker.systemtests.load.Pace;
 
 /** Publishes numbered messages to random subjects with the Java client, on its own thread. */
 final class Producer implements AutoCloseable {
-  /** A message that the cluster has acknowledged. */
+  /** Receives each message that the cluster has acknowledged. */
   interface Listener {
     void acknowledged(String subject, long id, String body);
   }

@@ -46,7 +46,7 @@ final class QueueWorkload implements Workload.WithWorkers {
     this.testbed = testbed;
     leasesSurvive =
         plan.operations.isEmpty() && plan.faults.stream().allMatch(Fault::preservesLeases);
-    // Each lost lease costs a message an attempt, and only poison may become a dead letter.
+    // Each lost lease costs a message an attempt, and only poison messages may be dead-lettered.
     maxAttempts = leasesSurvive ? 5 : 20;
     effects =
         exactlyOnce
@@ -74,7 +74,7 @@ final class QueueWorkload implements Workload.WithWorkers {
             testbed.client(),
             "orders",
             Math.min(
-                MAX_SUBJECTS, plan.jobRate), // so that order within a subject matters at any rate
+                MAX_SUBJECTS, plan.jobRate), // so that per-subject order is tested at every rate
             plan.jobRate,
             seed,
             number -> number % POISON_EVERY == 0 ? WorkerProcess.POISON : "order " + number,
@@ -146,7 +146,7 @@ final class QueueWorkload implements Workload.WithWorkers {
     }
   }
 
-  /** Returns the number of redeliveries after the death of a worker. */
+  /** Returns the number of redeliveries after a worker crash. */
   private long verifyEvents(Set<String> deadLetters, Report report) throws IOException {
     List<WorkEvent> events = new ArrayList<>();
     for (WorkerProcess worker : workers) {

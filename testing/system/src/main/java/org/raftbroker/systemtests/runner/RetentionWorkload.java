@@ -124,9 +124,10 @@ final class RetentionWorkload implements Workload.WithWorkers {
 
   @Override
   public void verify(Report report) throws InterruptedException, ExecutionException {
-    int published = work.get().published(); // Jobs bounds its own waits
+    int published = work.get().published(); // Jobs has its own timeouts
     GroupDescription counts = group.awaitDrained(Wait.BOUND);
-    // More are settled if a publish was retried after its idempotency key had expired.
+    // The settled count can be higher if a publish was retried after its idempotency key had
+    // expired.
     report.require(
         counts.getSettled() >= published && counts.getDeadLetters() + counts.getRemoved() == 0,
         "of %s jobs, %s are settled, %s are dead letters, and %s were removed before they were settled"

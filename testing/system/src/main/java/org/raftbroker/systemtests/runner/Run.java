@@ -8,7 +8,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The life of one cluster: start, rounds of steps under load, and verification. */
+/** The lifecycle of one cluster: start, rounds of steps under load, and verification. */
 final class Run {
   private final Plan plan;
   private final Schedule schedule;
@@ -65,7 +65,7 @@ final class Run {
     }
   }
 
-  /** Waits until every workload has advanced, and returns how far each is. */
+  /** Waits until every workload has advanced, and returns each workload's progress. */
   private static Map<String, Long> awaitProgress(Testbed testbed) {
     Map<String, Long> progress = new TreeMap<>();
     for (Workload workload : testbed.workloads()) {

@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The command {@code testing/run}. */
+/** Implements {@code testing/run}. */
 @Command(
     name = "testing/run",
     sortOptions = false,

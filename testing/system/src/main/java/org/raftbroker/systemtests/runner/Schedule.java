@@ -15,7 +15,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Executes rounds of steps. The seed decides the order and the choices within each lane. */
+/** Executes rounds of steps. The seed determines the order and the choices within each lane. */
 final class Schedule {
   private final Plan plan;
   private final Map<Step, Step.Action> actions = new HashMap<>();
@@ -40,14 +40,14 @@ final class Schedule {
   /** Executes every step once. The first failure interrupts the other lane. */
   void runRound(Testbed testbed) throws Exception {
     if (stepsByLane.isEmpty()) {
-      TimeUnit.SECONDS.sleep(plan.intervalSeconds); // a round of load alone
+      TimeUnit.SECONDS.sleep(plan.intervalSeconds); // a round with load but no faults
     }
     ExecutorService threads = Executors.newCachedThreadPool();
     try {
       CompletionService<Step.Lane> lanes = new ExecutorCompletionService<>(threads);
       List<Step.Lane> overlapping = List.of(Step.Lane.BROKERS, Step.Lane.BACKGROUND);
       for (Step.Lane lane : overlapping) {
-        var unused = lanes.submit(() -> runLane(lane, testbed)); // taken below
+        var unused = lanes.submit(() -> runLane(lane, testbed)); // the result is collected below
       }
       for (int i = 0; i < overlapping.size(); i++) {
         lanes.take().get();

@@ -27,9 +27,7 @@ final class StallDetector {
     return now.minus(advancedAt).compareTo(STUCK_AFTER) >= 0;
   }
 
-  /**
-   * Records a report, and returns whether all reports of a stall were healthy for {@link #GRACE}.
-   */
+  /** Records a health report, and returns whether the cluster has been reported healthy throughout a stall of {@link #GRACE}. */
   boolean contradicts(boolean healthy, Duration now) {
     if (!healthy || !isStuck(now)) {
       healthySince = null;

@@ -54,7 +54,7 @@ final class Testbed implements AutoCloseable {
     this.leaks = Optional.ofNullable(plan.leakChart).map(chart -> new LeakCheck(chart, report));
   }
 
-  /** Builds or downloads the tools that the plan needs, and returns what this machine lacks. */
+  /** Builds or downloads the tools that the plan needs, and returns the missing prerequisite, if any. */
   static Optional<String> missingPrerequisite(Plan plan) {
     if (plan.leakChart != null && !LoopDisk.isAvailable()) {
       return Optional.of("root and loop devices");
@@ -67,7 +67,8 @@ final class Testbed implements AutoCloseable {
 
   /** Creates a temporary directory for testbeds. */
   static Path createDirectory() throws IOException {
-    // If this user is root, PostgreSQL runs as another user, who must be able to enter.
+    // If this user is root, PostgreSQL runs as another user, who must be able to access the
+    // directory.
     return Files.createTempDirectory(
         "raftbroker-run",
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwxr-xr-x")));
@@ -146,7 +147,7 @@ final class Testbed implements AutoCloseable {
     brokers().changeStorage(databases.settings());
   }
 
-  /** Closes a resource with the testbed, before all resources that were registered earlier. */
+  /** Registers a resource to be closed with the testbed, before all resources that were registered earlier. */
   <T extends AutoCloseable> T own(T resource) {
     resources.push(resource);
     return resource;

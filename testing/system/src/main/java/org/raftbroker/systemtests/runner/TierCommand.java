@@ -10,7 +10,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
-/** The command {@code testing/databases}. */
+/** Implements {@code testing/databases}. */
 @Command(
     name = "testing/databases",
     scope = ScopeType.INHERIT,

@@ -9,7 +9,7 @@ import org.raftbroker.client.Subscription;
 
 /**
  * Measures an embedded and a tiered cluster in turn. The tier's publish time lasts until the last
- * message is archived, read back and evicted, so its rate leaves no backlog. One thread.
+ * message is archived, read back and evicted, so its rate leaves no backlog. Not thread-safe.
  */
 final class TierSpeed {
   private static final int ROUNDS = 3;

@@ -6,7 +6,7 @@ import org.awaitility.Awaitility;
 
 /** Bounded waits. A condition that is not met in time throws, which fails the run. */
 final class Wait {
-  /** For each single wait. Generous, because a dozen processes may share two CPUs. */
+  /** The timeout of each wait. Generous, because a dozen processes may share two CPUs. */
   static final Duration BOUND = Duration.ofMinutes(3);
 
   private static final Duration POLL = Duration.ofMillis(250);

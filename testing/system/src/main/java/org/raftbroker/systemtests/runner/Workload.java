@@ -44,10 +44,10 @@ interface Workload extends AutoCloseable {
 
   String name();
 
-  /** Returns a count of completed work, which rises unless the workload is stuck. Any thread. */
+  /** Returns a count of completed work, which increases unless the workload is stuck. Thread-safe. */
   long progress();
 
-  /** Returns whether it has no more work, which ends the run. Any thread. */
+  /** Returns whether the workload has no more work, which ends the run. Thread-safe. */
   default boolean isFinished() {
     return false;
   }

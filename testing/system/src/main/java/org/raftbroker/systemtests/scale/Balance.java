@@ -28,10 +28,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads, long subjects
   private static final Duration BOUND = Duration.ofMinutes(6);
   private static final Duration POLL = Duration.ofMillis(250);
 
-  /**
-   * Waits until all members have the replicas that the cluster map wants, and the leaders are
-   * spread evenly.
-   */
+  /** Waits until all members have their assigned replicas, and the leaders are spread evenly. */
   public static Balance await(GrowingCluster cluster) {
     return Awaitility.await("replicas are where the map wants them")
         .atMost(BOUND)
@@ -61,10 +58,7 @@ public record Balance(List<Integer> replicas, List<Integer> leads, long subjects
         .describeCluster(DescribeClusterRequest.newBuilder().build());
   }
 
-  /**
-   * Returns how many replicas the map has on later nodes, not on founders. These replicas have
-   * moved.
-   */
+  /** Returns the number of replicas that have moved from the initial members to nodes that joined later. */
   public static int moved(GrowingCluster cluster, int founders) {
     Set<String> old = new TreeSet<>();
     IntStream.rangeClosed(1, founders).forEach(n -> old.add(cluster.node(n).id()));

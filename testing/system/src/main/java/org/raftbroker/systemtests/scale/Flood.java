@@ -17,12 +17,12 @@ import org.raftbroker.systemtests.cluster.NodePlace;
 
 /**
  * Publishes random bodies on random subjects, as fast as a cluster acknowledges them. Each node
- * gets one Java client, which knows all addresses and has a thread of its own.
+ * gets one Java client, which knows all addresses and has a dedicated thread.
  */
 public final class Flood implements AutoCloseable {
   private static final int SUBJECTS = 10_000;
 
-  /** A slow disk may need longer for one of the store's files than a client usually waits. */
+  /** A slow disk may need longer than the default timeout to write one store file. */
   private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(30);
 
   /** Long enough for a full node to free what it can, such as its old log. */
@@ -35,11 +35,9 @@ public final class Flood implements AutoCloseable {
 
   private Flood() {}
 
-  /**
-   * Starts the clients.
-   *
-   * @param window most unanswered messages of each client
-   */
+  /**  Starts the clients.
+ * @param window maximum number of in-flight messages per client
+ */
   public static Flood start(GrowingCluster cluster, int bodyBytes, int window) {
     List<String> addresses = new ArrayList<>();
     for (int n = 1; n <= cluster.size(); n++) {

@@ -17,10 +17,7 @@ import org.raftbroker.proto.PublishResult;
 import org.raftbroker.systemtests.cluster.GrowingCluster;
 import org.raftbroker.systemtests.cluster.NodeClient;
 
-/**
- * Publishes on many subjects, through all nodes at once. Every call waits for its acknowledgements,
- * so that the id of each message is known in advance.
- */
+/** Publishes on many subjects, through all nodes in parallel. Every call waits for its acknowledgements, so that the ID of each message is known in advance. */
 public final class Subjects {
   /** Messages in one call. */
   private static final int BATCH = 1_000;
@@ -42,16 +39,14 @@ public final class Subjects {
     return "scale.s" + subject;
   }
 
-  /** Returns the body of the message that must get an id. */
+  /** Returns the body of the message that is expected to get the given ID. */
   static ByteString body(long id) {
     return ByteString.copyFromUtf8("%08d".formatted(id)).concat(FILLING);
   }
 
-  /**
-   * Publishes the message that must get {@code id} on each of these subjects.
-   *
-   * @return the errors, one line for each message
-   */
+  /**  Publishes the message that is expected to get {@code id} on each of these subjects.
+ * @return the errors, one line per message
+ */
   public List<String> publish(List<Integer> subjects, long id) throws InterruptedException {
     AtomicInteger nextBatch = new AtomicInteger();
     int batches = (subjects.size() + BATCH - 1) / BATCH;
@@ -106,7 +101,7 @@ public final class Subjects {
           }
         }
       } catch (StatusRuntimeException e) {
-        again = left; // safe to repeat: each message has a key
+        again = left; // safe to retry: each message has a key
         why = e.getStatus().toString();
       }
       if (again.isEmpty()) {

@@ -6,12 +6,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Limits how fast one process writes to one disk, and optionally its processor time, with control
- * groups of version 1 or 2. Needs root. One thread.
- *
- * <p>Version 1 limits only what the process itself flushes, not what the kernel writes later. So
- * compare {@link #writtenBytes} with the limit.
+/**  Limits how fast one process writes to one disk, and optionally its CPU time, with cgroups v1 or v2. Needs root. Not thread-safe. 
+ * <p>Version 1 limits only what the process itself flushes, not what the kernel writes later. So compare {@link #writtenBytes} with the limit.
  */
 public final class Throttle {
   private static final Path ROOT = Path.of("/sys/fs/cgroup");
@@ -24,7 +20,7 @@ public final class Throttle {
   private final long pid;
   private final Path disk;
 
-  /** Creates a throttle without limits for the disk that has a directory. */
+  /** Creates a throttle without limits for the disk that contains the given directory. */
   public Throttle(long pid, Path directory) throws IOException {
     this.pid = pid;
     this.disk =
@@ -40,7 +36,7 @@ public final class Throttle {
   /**
    * Sets the limits.
    *
-   * @param cpuPercent of one processor; 0 for no limit
+   * @param cpuPercent of one CPU; 0 for no limit
    */
   public void limit(long bytesPerSecond, int cpuPercent) throws IOException {
     String device = Files.readString(disk.resolve("dev")).strip();
@@ -69,13 +65,13 @@ public final class Throttle {
     return group;
   }
 
-  /** Returns all bytes that were ever written to the disk, by the process or by the kernel. */
+  /** Returns the total bytes written to the disk, by the process or by the kernel. */
   public long writtenBytes() throws IOException {
     List<String> fields = List.of(Files.readString(disk.resolve("stat")).strip().split(" +", -1));
     return Long.parseLong(fields.get(SECTORS_WRITTEN)) * SECTOR_BYTES;
   }
 
-  /** Removes the limits and their control groups. The process may have ended. */
+  /** Removes the limits and their cgroups. The process may already have exited. */
   public void lift() throws IOException {
     for (Path group : groups) {
       for (String member : Files.readAllLines(group.resolve("cgroup.procs"))) {

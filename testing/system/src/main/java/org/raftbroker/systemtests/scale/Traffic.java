@@ -13,12 +13,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.systemtests.cluster.NodePlace;
 
-/**
- * The traffic between nodes so far, for each connection, as the kernel counts it ({@code ss}, from
- * iproute2): the bytes that TCP carried, without headers and acknowledgements, and the packets. The
- * difference of two objects lacks connections that ended in between. Traffic between clients and
- * nodes is not counted.
- */
+/** The traffic between nodes so far, for each connection, as the kernel counts it ({@code ss}, from iproute2): the bytes that TCP carried, without headers and acknowledgements, and the packets. The difference between two samples omits connections that closed in between. Traffic between clients and nodes is not counted. */
 public final class Traffic {
   private static final Pattern LINE =
       Pattern.compile(
@@ -36,7 +31,7 @@ public final class Traffic {
   /** One side of a connection. At any time, a port of this machine belongs to one process. */
   private record Side(int localPort, int remotePort, long pid) {}
 
-  /** What was sent over one connection, or over several. */
+  /** The traffic sent over one or more connections. */
   public record Sent(long bytes, long packets, int connections) {
     public static final Sent NOTHING = new Sent(0, 0, 0);
 
@@ -108,11 +103,9 @@ public final class Traffic {
     return matcher.find() ? Long.parseLong(matcher.group(1)) : 0;
   }
 
-  /**
-   * Returns what one node has sent to others since an earlier measurement.
-   *
-   * @param pids process ids of all nodes, by place
-   */
+  /**  Returns the traffic that one node has sent to others since an earlier measurement.
+ * @param pids process IDs of all nodes, keyed by {@code NodePlace}
+ */
   public Map<Kind, Sent> sentSince(Traffic before, NodePlace node, Map<NodePlace, Long> pids) {
     Map<Integer, Kind> kindByPort = kinds(pids.keySet());
     Map<Integer, Long> pidByLocalPort = new HashMap<>();

@@ -19,11 +19,9 @@ import org.raftbroker.systemtests.cluster.BrokerProcess;
 public record Usage(long residentBytes, long liveHeapBytes, long threads, long openFiles) {
   private static final Pattern TOTAL = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
 
-  /**
-   * Makes the node collect its garbage, and measures its resources.
-   *
-   * @throws IllegalStateException if the tools for that are missing
-   */
+  /**  Triggers a garbage collection on the node and measures its resource usage.
+ * @throws IllegalStateException if the required tools are missing
+ */
   public static Usage of(BrokerProcess node) {
     long liveHeapBytes = liveHeapBytes(node.pid());
     return new Usage(
@@ -33,7 +31,7 @@ public record Usage(long residentBytes, long liveHeapBytes, long threads, long o
         entries(node.pid(), "fd"));
   }
 
-  /** Returns the processor time since the node's start, without disturbing the node. */
+  /** Returns the CPU time since the node's start, without disturbing the node. */
   public static Duration cpu(BrokerProcess node) {
     return ProcessHandle.of(node.pid())
         .flatMap(process -> process.info().totalCpuDuration())
@@ -48,7 +46,7 @@ public record Usage(long residentBytes, long liveHeapBytes, long threads, long o
     }
   }
 
-  /** Collects and counts in one pause, so that a busy node's new garbage does not count. */
+  /** Collects garbage and measures the heap in one pause, so that a busy node's new garbage does not count. */
   private static long liveHeapBytes(long pid) {
     String histogram = jcmd(pid, "GC.class_histogram");
     Matcher total = TOTAL.matcher(histogram);

@@ -1,8 +1,4 @@
-/**
- * What {@code testing/scale} does to a cluster, and what it measures: many subjects, many
- * subscribers, and the resources that nodes use. Uses only the public classes of clusters, and what
- * Linux reports of processes and connections.
- */
+/** The workloads and measurements of {@code testing/scale}: many subjects, many subscribers, and node resource usage. Uses only the public cluster classes and Linux process and connection statistics. */
 @NullMarked
 package org.raftbroker.systemtests.scale;
 

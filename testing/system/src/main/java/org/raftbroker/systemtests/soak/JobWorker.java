@@ -9,7 +9,7 @@ import org.raftbroker.client.Worker;
 import org.raftbroker.client.WorkerOptions;
 import org.raftbroker.systemtests.cluster.ClientAccess;
 
-/** A worker that marks jobs as done, in a process that ends with its standard input. */
+/** A worker that marks jobs as done, in a process that exits when stdin is closed. */
 public final class JobWorker {
   private static final int CONCURRENCY = 128;
 
@@ -40,7 +40,8 @@ public final class JobWorker {
                 WorkerOptions.of(Jobs.GROUP).withConcurrency(CONCURRENCY),
                 delivery -> {
                   if (board.isFailing()) {
-                    // Not an exception, because the client would log each one.
+                    // Retry explicitly instead of throwing, because the client would log every
+                    // exception.
                     delivery.retry(Duration.ZERO, "the database is down");
                   } else {
                     board.markDone(Jobs.number(delivery.message().getBody()));

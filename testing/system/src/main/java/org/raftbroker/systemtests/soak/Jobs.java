@@ -12,18 +12,15 @@ import java.util.concurrent.TimeoutException;
 import org.raftbroker.client.Publisher;
 import org.raftbroker.systemtests.load.Pace;
 
-/**
- * Publishes numbered jobs, each on a new subject, at most as fast as workers do them. One thread
- * runs it; any thread may pause or stop it and read its count.
- */
+/** Publishes numbered jobs, each on a new subject, no faster than workers process them. One thread runs it; any thread may pause or stop it and read its count. */
 public final class Jobs {
   public static final String GROUP = "jobs";
   public static final String SUBJECTS = "jobs.>";
 
-  /** Five million of them are 20 GiB. */
+  /** Five million bodies add up to 20 GiB. */
   public static final int BODY_BYTES = 4_300;
 
-  /** A twelfth of a disk of 1 GiB. */
+  /** This backlog fills a twelfth of a 1 GiB disk. */
   private static final int MAX_BACKLOG = 20_000;
 
   private static final Duration MAX_STANDSTILL = Duration.ofMinutes(3);

@@ -1,6 +1,6 @@
 package org.raftbroker.systemtests.soak;
 
-/** What a node must not use more and more of. */
+/** A resource whose usage must not grow over time. */
 public enum Resource {
   DISK("disk, MiB"),
   HEAP("live heap, MiB"),

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The resources of each node, sampled at about equal intervals. One thread. */
+/** The resources of each node, sampled at about equal intervals. Not thread-safe. */
 public final class Samples {
   /** Compactions and snapshots make single samples vary, so each quarter needs ten. */
   private static final int ENOUGH = 40;
@@ -27,10 +27,7 @@ public final class Samples {
     return values.computeIfAbsent(resource, absent -> new TreeMap<>());
   }
 
-  /**
-   * Prints the means of the second and the last quarter, and returns whether one has grown by more
-   * than a tenth. The first quarter fills caches. Too few samples show no growth.
-   */
+  /** Prints the means of the second and the last quarter, and returns whether any resource's usage has grown by more than a tenth. The first quarter fills caches. Returns false if there are too few samples. */
   public boolean showGrowth(PrintStream out) {
     boolean grown = false;
     for (Resource resource : Resource.values()) {

@@ -10,28 +10,26 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Judges what the workers of an ordered group with runs of one message have seen. Pure. */
+/** Checks the events recorded by the workers of an ordered group with a batch size of 1. Has no side effects. */
 public final class WorkCheck {
-  /** A broken promise. */
+  /** A violated guarantee. */
   public enum Violation {
     /** An acknowledged message was neither handled successfully nor dead-lettered. */
     UNSETTLED,
-    /** A handler began while another one had the subject. */
+    /** A handler started while another handler held the subject. */
     HELD_TWICE,
-    /** A message began before the previous one of its subject had ended, or after a later one. */
+    /** A message started before its predecessor in the subject had finished, or after a later message. */
     OUT_OF_ORDER,
     SETTLED_TWICE,
-    /** A message began after the broker had confirmed its settlement. */
+    /** A message was redelivered after the broker had confirmed its settlement. */
     RETURNED,
-    /** A message began again, although its previous worker had neither failed nor died. */
+    /** A message was redelivered although its previous worker had neither failed nor crashed. */
     TAKEN_FROM_THE_LIVING
   }
 
-  /**
-   * The places where promises were broken.
-   *
-   * @param redelivered how often a message began again after the death of its worker
-   */
+  /**  The violations found.
+ * @param redelivered the number of redeliveries after a worker crash
+ */
   public record Verdict(Map<Violation, List<String>> findings, long redelivered) {
     public int count(Violation violation) {
       return findings.getOrDefault(violation, List.of()).size();
@@ -50,7 +48,7 @@ public final class WorkCheck {
   /**
    * Checks the events of all workers.
    *
-   * @param heads the highest acknowledged id of each subject
+   * @param heads the highest acknowledged ID of each subject
    * @param deadLetters the dead letters, as {@link #name} writes them
    */
   public static Verdict of(
@@ -75,7 +73,7 @@ public final class WorkCheck {
   private void check(String subject, long head, List<WorkEvent> events) {
     Set<Long> succeeded = new HashSet<>();
     Set<Long> settled = new HashSet<>();
-    WorkEvent last = null; // of a handler
+    WorkEvent last = null; // the last handler event
     for (WorkEvent event : events) {
       if (event.kind() == WorkEvent.Kind.SETTLED) {
         require(settled.add(event.id()), Violation.SETTLED_TWICE, event);

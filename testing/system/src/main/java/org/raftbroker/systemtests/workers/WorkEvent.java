@@ -1,14 +1,12 @@
 package org.raftbroker.systemtests.workers;
 
-/**
- * What a worker has seen of one lease.
- *
- * @param nanos by {@link System#nanoTime}, which all processes of a machine share
+/**  An event that a worker recorded for a lease.
+ * @param nanos from {@link System#nanoTime}, which all processes of a machine share
  */
 public record WorkEvent(long nanos, int worker, Kind kind, String subject, long id, int attempt) {
-  /** What happened. */
+  /** The event type. */
   public enum Kind {
-    /** The handler began. */
+    /** The handler started. */
     BEGAN,
     /** The handler returned. */
     SUCCEEDED,

@@ -21,10 +21,7 @@ import org.raftbroker.proto.Lease;
 import org.raftbroker.proto.Settlement;
 import org.raftbroker.systemtests.cluster.ClientAccess;
 
-/**
- * A worker in a process that can be killed. It writes each event to a file before it goes on, so
- * that the file has all that happened. The process ends with its standard input.
- */
+/** A worker in a process that can be killed. It writes each event to a file before continuing, so that the file is complete. The process exits when stdin is closed. */
 public final class WorkerProcess implements AutoCloseable {
   /** The body of a message that always fails. */
   public static final String POISON = "poison";
@@ -36,11 +33,9 @@ public final class WorkerProcess implements AutoCloseable {
   private final Process process;
   private long killedNanos;
 
-  /**
-   * Starts the process.
-   *
-   * @param jdbcUrl where {@link ExactlyOnce} has its effects; empty for a handler that does nothing
-   */
+  /**  Starts the process.
+ * @param jdbcUrl the database that {@link ExactlyOnce} writes to; empty for a handler that does nothing
+ */
   public WorkerProcess(int number, Path directory, String group, String jdbcUrl, List<String> nodes)
       throws IOException {
     this(number, directory, group, jdbcUrl, new ClientAccess(nodes, null));
@@ -71,7 +66,7 @@ public final class WorkerProcess implements AutoCloseable {
             .start();
   }
 
-  /** Kills it without warning. */
+  /** Kills the process without warning. */
   @Override
   public void close() {
     if (killedNanos == 0) {
@@ -80,7 +75,7 @@ public final class WorkerProcess implements AutoCloseable {
     }
   }
 
-  /** Returns its events, after it was killed. */
+  /** Returns the recorded events. Call after the process has been killed. */
   public List<WorkEvent> events() throws IOException {
     String text = Files.readString(file);
     return Stream.concat(

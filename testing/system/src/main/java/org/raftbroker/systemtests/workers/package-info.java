@@ -1,4 +1,4 @@
-/** Workers in processes of their own, what they record, and the checker of these records. */
+/** Workers that run in separate processes, their event records, and the checker for those records. */
 @NullMarked
 package org.raftbroker.systemtests.workers;
 

@@ -24,7 +24,7 @@ class ResultsTest {
   @TempDir private Path directory;
 
   @Test
-  void theMedianIsTheMiddleOneOrBetweenTheMiddleTwo() {
+  void computesMedianOfOddAndEvenCounts() {
     assertThat(Results.median(3, 100, 1)).isEqualTo(3);
     assertThat(Results.median(4, 100, 1, 2)).isEqualTo(3);
   }
@@ -36,7 +36,7 @@ class ResultsTest {
   }
 
   @Test
-  void theTableHasASystemInEachColumnAndSaysWhichAreMissing() {
+  void tableHasOneColumnPerSystemAndListsMissingSystems() {
     assertThat(Table.markdown(TWO_SYSTEMS))
         .contains("|  | RaftBroker 1.0 | NATS JetStream 1.0 | RaftBroker : NATS with fsync |\n")
         .contains("| 4,096 outstanding | 20/s | 40/s | 0.50 |\n")
@@ -47,7 +47,7 @@ class ResultsTest {
   }
 
   @Test
-  void aNewTableTakesThePlaceOfTheOldOneAndNothingElse() {
+  void replacesOnlyTheExistingTable() {
     String page =
         """
         before
@@ -64,7 +64,7 @@ class ResultsTest {
   }
 
   @Test
-  void barsOfLossesAndWinsAreAsLongAsEachOther() {
+  void reciprocalRatiosHaveBarsOfEqualLength() {
     String chart = Chart.svg(TWO_SYSTEMS);
 
     assertThat(chart)
@@ -73,7 +73,7 @@ class ResultsTest {
   }
 
   @Test
-  void aRowThatASystemHasNoFigureForStaysEmpty() {
+  void missingResultLeavesItsCellEmpty() {
     Turn nats = turn(Contender.NATS, 40);
     nats.figures().remove(Row.WRITTEN);
     Results results = new Results(List.of(turn(Contender.RAFTBROKER, 10), nats));
@@ -98,7 +98,7 @@ class ResultsTest {
   }
 
   @Test
-  void whatIsWrittenIsReadAgain() throws IOException {
+  void resultsRoundTripThroughAFile() throws IOException {
     Path file = directory.resolve("results.jsonl");
 
     TWO_SYSTEMS.write(file);

@@ -14,7 +14,7 @@ class BitFlipsTest {
   @TempDir private Path directory;
 
   @Test
-  void flipsOneBitOfWhatWasWritten() throws IOException {
+  void flipsOneBitOfWrittenData() throws IOException {
     byte[] before = {1, 2, 3, 0, 0, 0, 0, 0, 0, 0};
     Path file = Files.createDirectories(directory.resolve("a/b")).resolve("log_1");
     Path other = Files.write(directory.resolve("a/other"), before);
@@ -33,7 +33,7 @@ class BitFlipsTest {
   }
 
   @Test
-  void refusesToFlipNothing() {
+  void failsWhenThereIsNoDataToFlip() {
     assertThatThrownBy(() -> new BitFlips(1).flip(directory, "log_*"))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("there is no log_* in ");

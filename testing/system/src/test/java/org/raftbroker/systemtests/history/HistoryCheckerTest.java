@@ -11,14 +11,14 @@ import org.junit.jupiter.api.Test;
 import org.raftbroker.systemtests.history.Finding.Kind;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/** Breaks one promise in each test, in a history that is otherwise correct. */
+/** Violates one guarantee in each test, in a history that is otherwise correct. */
 class HistoryCheckerTest {
   private static final String ORDERS = "orders";
 
   private final History history = new History(List.of("n1", "n2", "n3"));
 
   @Test
-  void aGoodHistoryHasNoFindings() {
+  void validHistoryHasNoFindings() {
     acknowledged("a", "key-a", 1, 0, 10);
     acknowledged("b", null, 2, 20, 30);
     subscriber("s", new Begin.FromId(1), messages("a", "b")).owedAll();
@@ -49,7 +49,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageAtAnotherIdThanAcknowledgedIsLostThere() {
+  void messageStoredUnderADifferentIdIsLost() {
     acknowledged("a", "key-a", 2, 0, 10);
     everywhere(messages("a"));
 
@@ -57,7 +57,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void otherBytesOnOneNodeAreFound() {
+  void detectsAlteredBodyOnOneNode() {
     acknowledged("a", "key-a", 1, 0, 10);
     onNode("n1", messages("a"));
     onNode("n2", messages("a"));
@@ -67,7 +67,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void uncertainMessageWithAKeyMayBeThereOnce() {
+  void uncertainMessageWithAKeyMayBeStoredOnce() {
     Publish publish = publish("a", "key-a");
     publish.attempt(0).unknown("UNAVAILABLE", 10);
     publish.attempt(20).unknown("DEADLINE_EXCEEDED", 30);
@@ -85,7 +85,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageWithAKeyThatIsThereTwiceIsADuplicate() {
+  void keyedMessageStoredTwiceIsADuplicate() {
     Publish publish = publish("a", "key-a");
     publish.attempt(0).unknown("UNAVAILABLE", 10);
     publish.attempt(20).acknowledged(2, 30);
@@ -95,7 +95,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void repeatOfAnAcknowledgedKeyMustAnswerTheSameId() {
+  void retryOfAnAcknowledgedKeyMustReturnTheSameId() {
     Publish publish = publish("a", "key-a");
     publish.attempt(0).acknowledged(1, 10);
     publish.attempt(20).acknowledged(2, 30);
@@ -106,7 +106,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageWithoutAKeyMayBeThereOnceForEachAttemptThatMayHaveHappened() {
+  void unkeyedMessageMayBeStoredOncePerUncertainAttempt() {
     Publish publish = publish("a", null);
     publish.attempt(0).unknown("UNAVAILABLE", 10);
     publish.attempt(20).acknowledged(2, 30);
@@ -116,7 +116,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageWithoutAKeyThatIsThereOftenerThanTriedIsADuplicate() {
+  void unkeyedMessageWithMoreCopiesThanAttemptsIsADuplicate() {
     acknowledged("a", null, 1, 0, 10);
     everywhere(messages("a", "a"));
 
@@ -124,7 +124,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void refusedMessageThatIsThereIsInvented() {
+  void storedMessageThatWasRejectedIsInvented() {
     publish("a", null).attempt(0).refused("RESOURCE_EXHAUSTED", 10);
     everywhere(messages("a"));
 
@@ -157,7 +157,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void uncertainPublishMustNotGetAnIdFromBeforeItsTime() {
+  void uncertainPublishMustNotGetAnIdAssignedBeforeItStarted() {
     acknowledged("b", "key-b", 2, 0, 10);
     publish("a", "key-a").attempt(20).unknown("UNAVAILABLE", 30);
     everywhere(messages("a", "b"));
@@ -166,7 +166,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void idsThatDoNotRiseInTheOrderOfAStreamAreReordered() {
+  void idsOutOfStreamOrderAreReordered() {
     publish("b", "key-b").attempt("stream", 0).acknowledged(2, 30);
     publish("a", "key-a").attempt("stream", 1).acknowledged(1, 30);
     everywhere(messages("a", "b"));
@@ -175,7 +175,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void oneIdForTwoMessagesIsFound() {
+  void detectsIdSharedByTwoMessages() {
     acknowledged("a", "key-a", 1, 0, 10);
     acknowledged("b", "key-b", 1, 0, 10);
     everywhere(messages("a"));
@@ -212,7 +212,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void reservationThatMayHaveHappenedAccountsForItsIds() {
+  void uncertainReservationAccountsForItsIds() {
     acknowledged("a", "key-a", 1, 0, 10);
     history.reservation(ORDERS, 2, 12).attempt().unknown("UNAVAILABLE", 15);
     acknowledged("b", "key-b", 4, 20, 30);
@@ -223,7 +223,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void otherTimeOnOneNodeIsADivergence() {
+  void differentTimestampOnOneNodeIsADivergence() {
     acknowledged("a", "key-a", 1, 0, 10);
     Received a = messages("a").get(0);
     onNode("n1", List.of(a));
@@ -262,7 +262,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageMissingAtTheEndIsAGapIfItWasOwed() {
+  void missingTrailingMessageIsAGapIfItWasExpected() {
     threeEverywhere();
     List<Received> all = messages("a", "b", "c");
     subscriber("broken-off", new Begin.FromId(1), all.subList(0, 2));
@@ -281,7 +281,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void newSubscriberIsOwedWhatWasInvokedAfterItWasInPlace() {
+  void newSubscriberMustReceiveMessagesPublishedAfterItWasEstablished() {
     threeEverywhere();
     SubscriberRecord subscriber = history.subscriber("s", ORDERS, new Begin.New());
     subscriber.asked(11);
@@ -292,7 +292,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void newSubscriberMustNotGetWhatWasAcknowledgedBeforeItAsked() {
+  void newSubscriberMustNotReceivePreviouslyAcknowledgedMessages() {
     threeEverywhere();
     SubscriberRecord subscriber = history.subscriber("s", ORDERS, new Begin.New());
     subscriber.asked(31);
@@ -303,7 +303,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void messageGivenTwiceInAStreamIsADuplicate() {
+  void messageDeliveredTwiceInAStreamIsADuplicate() {
     threeEverywhere();
     List<Received> all = messages("a", "b", "c");
     subscriber("s", new Begin.FromId(1), List.of(all.get(0), all.get(1), all.get(1), all.get(2)));
@@ -321,7 +321,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void otherBytesInAStreamAreFound() {
+  void detectsAlteredBodyInAStream() {
     threeEverywhere();
     List<Received> all = messages("a", "b", "c");
     subscriber(
@@ -331,7 +331,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void deliveredMessageThatIsNotThereInTheEndIsLost() {
+  void deliveredMessageMissingFromTheFinalReadIsLost() {
     everywhere(List.of());
     publish("a", null).attempt(0).unknown("UNAVAILABLE", 10);
     subscriber("s", new Begin.FromId(1), messages("a"));
@@ -369,7 +369,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void fetchThatCallsAMessageReservedOrExpiredIsWrong() {
+  void detectsFetchThatReportsAStoredMessageAsReservedOrExpired() {
     threeEverywhere();
     fetched(1, 11, new FetchCall.Absent("ID_RESERVED"));
     fetched(2, 31, new FetchCall.Absent("MESSAGE_EXPIRED"));
@@ -378,7 +378,7 @@ class HistoryCheckerTest {
   }
 
   @Test
-  void statusThatNoFaultAccountsForIsFound() {
+  void detectsStatusThatNoFaultExplains() {
     publish("a", null).attempt(0).unknown("INTERNAL", 10);
     everywhere(List.of());
 
@@ -449,7 +449,7 @@ class HistoryCheckerTest {
     history.finalRead(node, ORDERS, messages);
   }
 
-  /** Returns messages with ids from 1 on, each linked to the one before. */
+  /** Returns messages with IDs from 1 on, each linked to the one before. */
   private static List<Received> messages(String... bodies) {
     List<Received> messages = new ArrayList<>();
     int checksum = 0;

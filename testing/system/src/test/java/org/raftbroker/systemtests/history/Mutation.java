@@ -13,7 +13,7 @@ import org.raftbroker.systemtests.history.RandomHistory.Try;
 import org.raftbroker.systemtests.history.RandomHistory.Wanted;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/** The ways in which a broker can break its promises. Each changes a correct history. */
+/** The ways in which a broker can violate its guarantees. Each mutation corrupts a correct history. */
 enum Mutation {
   ONE_NODE_LOSES_A_MESSAGE(Kind.LOST) {
     @Override
@@ -291,7 +291,7 @@ enum Mutation {
     this.finding = finding;
   }
 
-  /** Returns what the checker must find, perhaps among other findings. */
+  /** Returns the finding that the checker must report, perhaps among other findings. */
   Kind finding() {
     return finding;
   }

@@ -10,18 +10,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.raftbroker.systemtests.history.SubscriberRecord.Begin;
 
-/**
- * What clients of a correct broker could have seen on one subject: publishes, reservations, fetches
- * and subscribers that overlap at random, some of them without an answer. Tests may change all
- * lists before {@link #history} converts them.
- */
+/** A random valid history of one subject: publishes, reservations, fetches and subscribers that overlap at random, some of them without a response. Tests may change all lists before {@link #history} converts them. */
 final class RandomHistory {
   static final String SUBJECT = "orders";
   static final List<String> NODES = List.of("n1", "n2", "n3");
   private static final int STEP = 100;
   private static final int OVERLAP = 250;
 
-  /** One attempt of a publish; id 0: no answer, negative: refused. */
+  /** One publish attempt. An ID of 0 means no response, and a negative ID means a rejection. */
   record Try(long from, long to, long id, String status) {
     Try withId(long other) {
       return new Try(from, to, other, status);
@@ -31,7 +27,7 @@ final class RandomHistory {
   /** A message and its attempts. */
   record Wanted(ByteString body, @Nullable String key, List<Try> tries) {}
 
-  /** A reservation; lastId 0: no answer. */
+  /** A reservation. A lastId of 0 means no response. */
   record Reserved(int count, long from, long to, long lastId) {}
 
   /** A subscriber with its deliveries. */
@@ -61,7 +57,7 @@ final class RandomHistory {
       }
     }
     now += STEP;
-    publishAcknowledged("last", "key-last"); // so that the last id has a message
+    publishAcknowledged("last", "key-last"); // so that the last ID has a message
     NODES.forEach(node -> logByNode.put(node, new ArrayList<>(log)));
     fetchTimes.forEach(this::fetch);
     for (int i = 0; i < 4; i++) {
@@ -75,11 +71,11 @@ final class RandomHistory {
     switch (random.nextInt(10)) {
       case 0 -> wanted.add(new Wanted(bytes(body), key, tries(aTry(-1, "RESOURCE_EXHAUSTED"))));
       case 1 -> wanted.add(new Wanted(bytes(body), key, tries(aTry(0, "UNAVAILABLE"))));
-      case 2 -> { // stored, but without an answer
+      case 2 -> { // stored, but without a response
         wanted.add(new Wanted(bytes(body), key, tries(aTry(0, "DEADLINE_EXCEEDED"))));
         append(bytes(body));
       }
-      case 3 -> { // stored, but only the second attempt got an answer
+      case 3 -> { // stored, but only the second attempt got a response
         Try untold = aTry(0, "UNAVAILABLE");
         long id = append(bytes(body));
         now += STEP + OVERLAP;
@@ -200,7 +196,7 @@ final class RandomHistory {
     return ByteString.copyFromUtf8(text);
   }
 
-  /** Sets the previous ids and checksums that a node with exactly these messages would return. */
+  /** Sets the previous IDs and checksums that a node with exactly these messages would return. */
   static void relink(List<Received> messages) {
     long previousId = 0;
     int checksum = 0;

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The checker finds every broken promise, and reports nothing in correct histories. */
+/** The checker finds every violated guarantee, and reports nothing in correct histories. */
 @Tag("integration")
 class RandomHistoryTest {
   private static final int STEPS = 60;
@@ -27,7 +27,7 @@ class RandomHistoryTest {
 
   @ParameterizedTest
   @EnumSource
-  void everySingleBreachIsFound(Mutation mutation) {
+  void detectsEveryMutation(Mutation mutation) {
     int broken = 0;
     for (long seed = 1; seed <= SEEDS; seed++) {
       Random random = new Random(seed);

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class ExpressionTest {
   @Test
-  void metricsAreFoundWithTheLabelsThatSelectThem() {
+  void extractsMetricsWithTheirSelectorLabels() {
     Expression expression =
         new Expression(
             "sum by (job, le) (rate(a_bucket{job=~\"x{y}.*\", le!=\"1\"}[5m])) / b:c:d * 2e3");
@@ -19,7 +19,7 @@ class ExpressionTest {
   }
 
   @Test
-  void joinsTimesAndKeywordsAreNoMetrics() {
+  void joinsDurationsAndKeywordsAreNotMetrics() {
     Expression expression =
         new Expression(
             "clamp_min((a offset 1m) - on (job, shard) group_right () b, 0) or c unless d > 1"

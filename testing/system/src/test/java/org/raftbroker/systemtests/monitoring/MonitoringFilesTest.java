@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks of rules and dashboards that need no Prometheus. */
+/** Checks the rules and dashboards without running Prometheus. */
 class MonitoringFilesTest {
   private static final Path ROOT = Path.of("../..");
   private static final Path RULE_TESTS =
@@ -40,7 +40,7 @@ class MonitoringFilesTest {
 
   @ParameterizedTest
   @MethodSource("alerts")
-  void anAlertSaysHowBadItIsAndWhatToDo(Rule alert) throws IOException {
+  void alertHasSeverityAndRemediation(Rule alert) throws IOException {
     assertThat(alert.name()).matches(ALERT_NAME);
     assertThat(alert.pending()).matches("[0-9]+[mh]");
     assertThat(alert.severity()).isIn("page", "ticket");
@@ -76,7 +76,7 @@ class MonitoringFilesTest {
 
   @ParameterizedTest
   @MethodSource("alerts")
-  void anAlertIsShownToFireAndNotToFire(Rule alert) {
+  void alertHasFiringAndNonFiringTests(Rule alert) {
     List<Boolean> fired =
         Yaml.read(RULE_TESTS).at("tests").items().stream()
             .flatMap(test -> test.at("alert_rule_test").items().stream())
@@ -89,7 +89,7 @@ class MonitoringFilesTest {
 
   @ParameterizedTest
   @MethodSource("records")
-  void aRecordingIsNamedByTheConventionAndHasAValueChecked(Rule recording) {
+  void recordingRuleFollowsTheNamingConventionAndIsTested(Rule recording) {
     assertThat(recording.name()).matches(RECORD_NAME);
     assertThat(Yaml.read(RULE_TESTS).at("tests").items())
         .flatExtracting(test -> test.at("promql_expr_test").items())
@@ -102,7 +102,7 @@ class MonitoringFilesTest {
   }
 
   @Test
-  void dashboardsCanBeToldApart() {
+  void dashboardsHaveUniqueIdentifiers() {
     assertThat(Dashboard.all()).hasSizeGreaterThan(3);
     assertThat(Dashboard.all())
         .extracting(Dashboard::uid)
@@ -126,7 +126,7 @@ class MonitoringFilesTest {
 
   @ParameterizedTest
   @MethodSource("dashboards")
-  void panelsAreExplainedAndTakeTheirDataFromTheChosenSource(Dashboard dashboard) {
+  void panelsHaveDescriptionsAndUseTheSelectedDataSource(Dashboard dashboard) {
     assertThat(dashboard.variables())
         .anySatisfy(
             variable -> {

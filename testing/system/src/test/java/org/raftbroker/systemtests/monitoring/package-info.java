@@ -1,7 +1,4 @@
-/**
- * Reads {@code deploy/prometheus} and {@code deploy/grafana} for tests: rules, dashboards, and the
- * metrics that their expressions use. Knows no broker and no Prometheus.
- */
+/** Reads {@code deploy/prometheus} and {@code deploy/grafana} for tests: rules, dashboards, and the metrics that their expressions use. Depends on neither the broker nor Prometheus. */
 @NullMarked
 package org.raftbroker.systemtests.monitoring;
 

@@ -10,17 +10,17 @@ import org.junit.jupiter.api.Test;
 
 class SamplesTest {
   @Test
-  void aSlowLeakOfOneResourceOfOneNodeIsGrowth() {
+  void detectsSlowLeakOfOneResourceOnOneNode() {
     assertThat(showsGrowth(40, i -> 100 + 0.6 * i)).isTrue();
   }
 
   @Test
-  void aWarmUpAndASawtoothAreNoGrowth() {
+  void warmUpAndSawtoothAreNotGrowth() {
     assertThat(showsGrowth(40, i -> i < 10 ? 10 * i : 100 + 20 * (i % 3))).isFalse();
   }
 
   @Test
-  void aShortRunShowsNothing() {
+  void shortRunReportsNoGrowth() {
     assertThat(showsGrowth(39, i -> 100 + 10 * i)).isFalse();
   }
 

@@ -11,10 +11,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.raftbroker.systemtests.workers.WorkCheck.Violation;
 
-/** Each history is a list of events: the worker, the kind, and the id. */
+/** Each history is a list of events: the worker, the kind, and the ID. */
 final class WorkCheckTest {
   @Test
-  void failuresAndDeathsMayRepeatAMessage() {
+  void failuresAndCrashesMayCauseRedelivery() {
     WorkCheck.Verdict verdict =
         check(
             "1 BEGAN 1, 1 FAILED 1, 1 BEGAN 1, 1 KILLED 0, 2 BEGAN 1, 2 SUCCEEDED 1, 3 BEGAN 2, 2 SETTLED 1, 3 SUCCEEDED 2");
